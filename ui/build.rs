@@ -30,13 +30,13 @@ fn main() {
     let _ = fs::remove_dir_all(&out);
     fs::create_dir_all(&out).expect("OUT_DIR can be written");
     if env::var_os("CARGO_FEATURE_WEB").is_none() {
-        say_instead(&out, "This peer was built without its web interface.");
+        write_placeholder_page(&out, "This peer was built without its web interface.");
     } else if let Err(why) = build(&web, &out) {
         assert!(env::var_os("RSCALER_REQUIRE_UI").is_none(), "the web interface is not built: {why}");
         // Cargo remembers this result, and must not use it for a package.
         println!("cargo::rerun-if-env-changed=RSCALER_REQUIRE_UI");
         println!("cargo::warning=the web interface is not built: {why}");
-        say_instead(
+        write_placeholder_page(
             &out,
             "This peer was built without its web interface: Node.js with npm was missing, or failed.",
         );
@@ -64,12 +64,12 @@ fn npm(web: &Path, arguments: &[&str]) -> Result<(), String> {
     if output.status.success() {
         return Ok(());
     }
-    let said = String::from_utf8_lossy(&output.stderr);
-    let last: Vec<&str> = said.lines().rev().take(3).collect();
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let last: Vec<&str> = stderr.lines().rev().take(3).collect();
     Err(format!("npm {} failed: {}", arguments[0], last.join(" / ")))
 }
 
-fn say_instead(out: &Path, why: &str) {
+fn write_placeholder_page(out: &Path, why: &str) {
     let page = format!(
         "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>rscaler</title><h1>rscaler</h1><p>{why}</p>\
          <p><a href=\"/api/docs\">The API, described</a></p></html>"

@@ -58,7 +58,7 @@ impl Bucket {
             None => None,
         };
         let ca = bucket.ca.as_ref().map(|ca| rscaler_inventory::bytes(handle, ca, |_| ())).transpose()?;
-        Bucket::reached_with(bucket, credentials, ca.as_deref())
+        Bucket::with_credentials(bucket, credentials, ca.as_deref())
     }
 
     /// The bucket of this name, as AWS's variables in the environment say to reach it.
@@ -74,10 +74,10 @@ impl Bucket {
         };
         let ca =
             first_variable(&["AWS_CA_BUNDLE"]).map(std::fs::read).transpose().context("AWS_CA_BUNDLE")?;
-        Bucket::reached_with(&bucket, None, ca.as_deref())
+        Bucket::with_credentials(&bucket, None, ca.as_deref())
     }
 
-    fn reached_with(
+    fn with_credentials(
         bucket: &BackupBucket,
         credentials: Option<String>,
         ca: Option<&[u8]>,
@@ -123,17 +123,17 @@ impl Bucket {
         let mut tried = 0;
         loop {
             tried += 1;
-            let (error, may_pass) = match sign(&self.keys().await?).send().await {
+            let (error, is_transient) = match sign(&self.keys().await?).send().await {
                 Ok(response) if response.status().is_success() => return Ok(response),
                 Ok(response) => {
                     let status = response.status();
                     let answer = text(response).await.unwrap_or_default();
-                    (refusal(status, &answer), may_pass(status, &answer))
+                    (refusal(status, &answer), is_transient(status, &answer))
                 }
                 // The URL is removed from the error: it contains the signature, and every viewer can read why a backup has failed.
                 Err(error) => (error.without_url().into(), true),
             };
-            if !may_pass || tried == TRIES {
+            if !is_transient || tried == TRIES {
                 return Err(error);
             }
             sleep(Duration::from_millis(250) * 2u32.pow(tried)).await;
@@ -183,7 +183,7 @@ impl Bucket {
             let answer = text(self.send(&|keys| self.complete_request(keys, key, id, &tags)).await?).await?;
             if !answer.contains("<Error>") && elements(&answer, "Error").is_empty() {
                 return Ok(());
-            } else if tried == TRIES || !may_pass(StatusCode::OK, &answer) {
+            } else if tried == TRIES || !is_transient(StatusCode::OK, &answer) {
                 return Err(refusal(StatusCode::OK, &answer));
             }
         }
@@ -326,7 +326,7 @@ fn elements(answer: &str, name: &str) -> Vec<String> {
 }
 
 /// Whether the same request may succeed later.
-fn may_pass(status: StatusCode, answer: &str) -> bool {
+fn is_transient(status: StatusCode, answer: &str) -> bool {
     let codes = elements(answer, "Code");
     status.is_server_error()
         || status == StatusCode::TOO_MANY_REQUESTS
@@ -393,7 +393,7 @@ mod tests {
             credentials: None,
             ca: None,
         };
-        let bucket = Bucket::reached_with(&place, None, None).unwrap();
+        let bucket = Bucket::with_credentials(&place, None, None).unwrap();
         *bucket.keys.lock().await = Some((Credentials::new("a", "b"), Instant::now()));
         tokio::spawn(async move {
             let mut stream = BufReader::new(listener.accept().await.unwrap().0);
@@ -413,10 +413,10 @@ mod tests {
     }
 
     #[test]
-    fn passing_errors_are_known_by_their_codes_too() {
+    fn transient_errors_are_also_recognized_by_their_codes() {
         let error = |code| format!("<Error><Code>{code}</Code></Error>");
-        assert!(may_pass(StatusCode::BAD_REQUEST, &error("RequestTimeout")));
-        assert!(may_pass(StatusCode::OK, &error("InternalError")));
-        assert!(!may_pass(StatusCode::FORBIDDEN, &error("AccessDenied")));
+        assert!(is_transient(StatusCode::BAD_REQUEST, &error("RequestTimeout")));
+        assert!(is_transient(StatusCode::OK, &error("InternalError")));
+        assert!(!is_transient(StatusCode::FORBIDDEN, &error("AccessDenied")));
     }
 }

@@ -60,7 +60,7 @@ impl Directory {
                     Some(format!("the backup before, {}, is gone: is its disk mounted?", last.location));
             }
         }
-        fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.path).await.map_err(explained)?;
+        fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.path).await.map_err(with_advice)?;
         for name in self.list("").await? {
             if name.strip_suffix(PARTIAL).is_some_and(|name| self.names.has(name)) {
                 self.delete(&name).await?;
@@ -70,7 +70,7 @@ impl Directory {
     }
 
     /// How many bytes must be freed so that `bytes` more fit after those `written`, and how many must stay free.
-    async fn lack(&self, written: u64, bytes: u64) -> anyhow::Result<(u64, u64)> {
+    async fn missing_bytes(&self, written: u64, bytes: u64) -> anyhow::Result<(u64, u64)> {
         let path = self.path.clone();
         let (data_dir, needed_bytes) = self.own.clone();
         let measure = move || {
@@ -89,27 +89,31 @@ impl Directory {
     /// Deletes the plan's oldest backups so that `bytes` more fit, and returns how many. It never deletes the newest, and none if
     /// that would not be enough.
     async fn make_room(&self, written: u64, bytes: u64) -> anyhow::Result<usize> {
-        let (mut lack, reserve) = self.lack(written, bytes).await?;
-        if lack == 0 {
+        let (mut missing_bytes, reserve) = self.missing_bytes(written, bytes).await?;
+        if missing_bytes == 0 {
             return Ok(0);
         }
         let mut older = self.names.among(self.list("").await?);
-        let mut needless = 0;
+        let mut delete_count = 0;
         older.pop();
         // The last good backup is kept too, because the newest file may never have been verified.
         older.retain(|name| self.last.as_ref().is_none_or(|last| last.location != self.location(name)));
         for name in &older {
-            if lack > 0 {
-                lack = lack.saturating_sub(fs::metadata(self.path.join(name)).await?.len());
-                needless += 1;
+            if missing_bytes > 0 {
+                missing_bytes = missing_bytes.saturating_sub(fs::metadata(self.path.join(name)).await?.len());
+                delete_count += 1;
             }
         }
-        ensure!(lack == 0, "it does not fit, because {} MiB of the disk must stay free", reserve >> 20);
-        for name in &older[..needless] {
+        ensure!(
+            missing_bytes == 0,
+            "it does not fit, because {} MiB of the disk must stay free",
+            reserve >> 20
+        );
+        for name in &older[..delete_count] {
             warn!(backup = self.location(name), "deleted early, to make room for a new one");
             self.delete(name).await?;
         }
-        Ok(needless)
+        Ok(delete_count)
     }
 }
 
@@ -129,7 +133,7 @@ impl Destination for Directory {
         let mut deleted = self.make_room(0, self.last.as_ref().map_or(0, |last| last.bytes)).await?;
         let partial = Partial(self.path.join(format!("{name}{PARTIAL}")));
         let file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&partial.0).await;
-        let mut file = file.map_err(explained)?;
+        let mut file = file.map_err(with_advice)?;
         let mut written = 0;
         while let Some(piece) = pieces.try_next().await.context("the peer can't read its data")? {
             deleted += self.make_room(written, piece.len() as u64).await?;
@@ -171,7 +175,7 @@ fn spare(disk_bytes: u64, backup_bytes: u64) -> u64 {
     (disk_bytes / 10).min(SPARE_BYTES_MAX).min(backup_bytes.saturating_mul(SPARE_BACKUPS_MAX))
 }
 
-fn explained(error: io::Error) -> anyhow::Error {
+fn with_advice(error: io::Error) -> anyhow::Error {
     let advice = match error.kind() {
         io::ErrorKind::ReadOnlyFilesystem => ". A service of systemd needs the directory in `ReadWritePaths`",
         io::ErrorKind::PermissionDenied => ". The directory must belong to the peer's user",

@@ -37,7 +37,7 @@ use self::directory::Directory;
 use self::names::Names;
 use self::store::{Destination, Keep};
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long one backup may take.
 const TIMEOUT: Duration = Duration::from_secs(12 * 3600);
 
@@ -68,17 +68,17 @@ impl Maker {
             let mut running = FuturesUnordered::new();
             let mut busy = BTreeSet::new();
             let this = &self;
-            let mut look = interval(LOOK_EVERY);
-            look.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            let mut ticks = interval(POLL_INTERVAL);
+            ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
                 tokio::select! {
                     biased;
                     Some(name) = running.next() => {
                         busy.remove(&name);
                     }
-                    _ = look.tick() => {
+                    _ = ticks.tick() => {
                         for name in this.plans().into_iter().filter(|name| busy.insert(name.clone())) {
-                            running.push(async move { (this.tend(&name).await, name).1 });
+                            running.push(async move { (this.back_up_if_due(&name).await, name).1 });
                         }
                     }
                 }
@@ -90,7 +90,7 @@ impl Maker {
         self.handle.read(|state| state.backup_plans().map(|(name, _)| name.clone()).collect())
     }
 
-    async fn tend(&self, name: &Name) {
+    async fn back_up_if_due(&self, name: &Name) {
         let Some(maker) = self.begin(name).await else { return };
         let result = tokio::select! {
             result = timeout(TIMEOUT, self.make(name, maker)) => {
@@ -146,7 +146,7 @@ impl Maker {
                 }
                 answer => return answer,
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -169,7 +169,7 @@ impl Maker {
 
     async fn until_lost(&self, name: &Name, maker: Executor) {
         while self.held(name, maker).is_some() {
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 

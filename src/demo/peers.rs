@@ -180,9 +180,13 @@ impl Peers {
         }
     }
 
-    /// Asks all peers to stop. Kills those that still run after `timeout`, or as soon as `hurry` is ready. Returns the names
+    /// Asks all peers to stop. Kills those that still run after `timeout`, or as soon as `kill_now` is ready. Returns the names
     /// of killed peers.
-    pub(super) async fn stop(&mut self, timeout: Duration, hurry: impl Future<Output = ()>) -> Vec<String> {
+    pub(super) async fn stop(
+        &mut self,
+        timeout: Duration,
+        kill_now: impl Future<Output = ()>,
+    ) -> Vec<String> {
         for running in self.peers.iter().filter_map(|peer| peer.running.as_ref()) {
             signal(running.pid, Signal::TERM);
         }
@@ -190,7 +194,7 @@ impl Peers {
         tokio::select! {
             biased;
             () = self.wait_for_all(deadline) => {}
-            () = hurry => {}
+            () = kill_now => {}
         }
         let mut killed = Vec::new();
         for peer in &mut self.peers {
@@ -356,20 +360,20 @@ mod tests {
         Peers::new(&program, dir, &[record(1), record(2)], &dir.join("demo.sock"))
     }
 
-    async fn wait_for_log(peers: &Peers, index: usize, says: &str) -> String {
+    async fn wait_for_log(peers: &Peers, index: usize, expected: &str) -> String {
         let deadline = Instant::now() + Duration::from_secs(20);
         loop {
             let log = fs::read_to_string(&peers.all()[index].log).unwrap_or_default();
-            if log.contains(says) {
+            if log.contains(expected) {
                 return log;
             }
-            assert!(Instant::now() < deadline, "the log does not say {says:?}: {log:?}");
+            assert!(Instant::now() < deadline, "the log does not say {expected:?}: {log:?}");
             sleep(Duration::from_millis(10)).await;
         }
     }
 
     #[tokio::test]
-    async fn a_peer_is_told_who_it_is_and_keeps_its_input() {
+    async fn a_peer_gets_its_identity_and_keeps_its_input() {
         let dir = tempfile::tempdir().unwrap();
         let script = "echo \"$@\" $RSCALER_SERVER_JOIN_TOKEN\nread -r line\necho its input ended";
         let mut peers = peers(dir.path(), script);

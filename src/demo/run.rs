@@ -227,7 +227,7 @@ impl Demo {
         }
 
         let mut viewer = Viewer::new(&urls, &token)?;
-        self.story.tell(&viewer.look().await?);
+        self.story.describe_changes(&viewer.read().await?);
         let others = !self.registry.running().is_empty();
         self.listed.announce(&Entry {
             dir: self.directory.path().to_owned(),
@@ -244,7 +244,7 @@ impl Demo {
         );
         screen.print(&text)?;
         let watch = Watch::start(viewer, self.fleet.hosts().len());
-        self.tell(watch, scenes, &client, screen).await
+        self.main_loop(watch, scenes, &client, screen).await
     }
 
     async fn start_peers(&mut self, screen: &mut Screen) -> anyhow::Result<()> {
@@ -277,18 +277,18 @@ impl Demo {
     /// Waits until the peers' addresses are free. If an earlier demo was killed, its peers end a moment later.
     async fn wait_for_addresses(&self, screen: &mut Screen) -> anyhow::Result<()> {
         let begun = Instant::now();
-        let mut is_told = false;
+        let mut has_printed = false;
         while let Some((addr, error)) = taken_address(&self.record.peers) {
             if begun.elapsed() > ADDRESSES_TIMEOUT {
                 return Err(error).with_context(|| {
                     format!("a peer of this demo needs {addr}: stop the process that uses it, or use another directory")
                 });
             }
-            if !is_told {
+            if !has_printed {
                 screen
                     .line(&Line::now(Tag::Demo, format!("waiting for {addr}, which something else uses")))?;
             }
-            is_told = true;
+            has_printed = true;
             sleep(PAUSE).await;
         }
         Ok(())
@@ -339,7 +339,7 @@ impl Demo {
             }
             if Instant::now() > deadline {
                 let text = format!("only {voters} of {count} peers have a vote so far: don't kill one yet");
-                screen.line(&Line::now(Tag::Trouble, text))?;
+                screen.line(&Line::now(Tag::Problem, text))?;
                 return Ok(());
             }
             sleep(PAUSE).await;
@@ -394,7 +394,7 @@ impl Demo {
     }
 
     /// Prints what happens and handles requests. Returns only on an error, for example if standard output is closed.
-    async fn tell(
+    async fn main_loop(
         &mut self,
         mut watch: Watch,
         mut scenes: Scenes,
@@ -420,7 +420,7 @@ impl Demo {
                     let host = self.record.hosts.last().map_or("", String::as_str);
                     screen.line(&match scene.begin(client, &self.fleet, host).await {
                         Ok(text) => Line::now(Tag::Demo, text),
-                        Err(error) => Line::now(Tag::Trouble, format!("{error:#}")),
+                        Err(error) => Line::now(Tag::Problem, format!("{error:#}")),
                     })?;
                 }
                 view = watch.next() => match view {
@@ -429,7 +429,7 @@ impl Demo {
                             screen.line(&Line::now(Tag::Demo, "the peers answer again"))?;
                         }
                         answered = true;
-                        for line in self.story.tell(&view) {
+                        for line in self.story.describe_changes(&view) {
                             screen.line(&line)?;
                         }
                         screen.status(&self.state())?;
@@ -438,7 +438,7 @@ impl Demo {
                         if answered {
                             let left = self.peers.all().iter().any(|peer| peer.pid().is_some());
                             let text = if left { format!("{error:#}") } else { "no peer is left to monitor the hosts".to_owned() };
-                            screen.line(&Line::now(Tag::Trouble, text))?;
+                            screen.line(&Line::now(Tag::Problem, text))?;
                         }
                         answered = false;
                     }
@@ -465,11 +465,17 @@ impl Demo {
             }
             Request::Status => Answer::Status(self.status()),
             Request::Load { host, level } => match self.fleet.set_load(&host, level) {
-                Ok(()) => told(screen, Tag::Node, format!("{host} moves to a load of {level} per core"))?,
+                Ok(()) => print_and_answer(
+                    screen,
+                    Tag::Node,
+                    format!("{host} moves to a load of {level} per core"),
+                )?,
                 Err(error) => Answer::Failed { message: error.to_string() },
             },
             Request::Restart { peer } => match self.restart(&peer) {
-                Ok(pid) => told(screen, Tag::Peer, format!("{peer} is started again (process {pid})"))?,
+                Ok(pid) => {
+                    print_and_answer(screen, Tag::Peer, format!("{peer} is started again (process {pid})"))?
+                }
                 Err(error) => Answer::Failed { message: format!("{error:#}") },
             },
         };
@@ -558,7 +564,7 @@ fn try_listen(registry: &Registry) -> anyhow::Result<(Listed, Control)> {
 }
 
 /// Prints a message and returns it as the answer.
-fn told(screen: &mut Screen, tag: Tag, message: String) -> anyhow::Result<Answer> {
+fn print_and_answer(screen: &mut Screen, tag: Tag, message: String) -> anyhow::Result<Answer> {
     screen.line(&Line::now(tag, &message))?;
     Ok(Answer::Done { message })
 }

@@ -17,7 +17,7 @@ pub(super) enum Tag {
     Firing,
     /// A run that succeeded or still runs.
     Run,
-    Trouble,
+    Problem,
 }
 
 impl Tag {
@@ -29,7 +29,7 @@ impl Tag {
             Tag::Samples => "samples",
             Tag::Trigger | Tag::Firing => "alert",
             Tag::Run => "run",
-            Tag::Trouble => "trouble",
+            Tag::Problem => "trouble",
         }
     }
 
@@ -42,7 +42,7 @@ impl Tag {
             Tag::Trigger => "33",
             Tag::Firing => "1;33",
             Tag::Run => "32",
-            Tag::Trouble => "1;31",
+            Tag::Problem => "1;31",
         }
     }
 }

@@ -44,7 +44,7 @@ pub(super) struct Story {
 
 impl Story {
     /// Describes the news in a view, oldest first. The first view has no news about the leader and the samples.
-    pub(super) fn tell(&mut self, view: &View) -> Vec<Line> {
+    pub(super) fn describe_changes(&mut self, view: &View) -> Vec<Line> {
         self.names = view.peers.iter().map(|peer| (peer.id, peer.name.clone())).collect();
         self.alive = view.peers.iter().filter(|peer| peer.alive).map(|peer| peer.name.clone()).collect();
         let mut lines = self.describe_pending(view);
@@ -152,7 +152,7 @@ impl Story {
                 Some((id, ended)) => self.run_text(id, ended),
                 None => (Tag::Run, message),
             },
-            EventType::TaskLost => (Tag::Trouble, message),
+            EventType::TaskLost => (Tag::Problem, message),
             EventType::PeerLost => {
                 (Tag::Peer, format!("{peer} no longer answers: the others take over its work"))
             }
@@ -175,7 +175,7 @@ impl Story {
         let (tag, verdict) = match run.state {
             RunState::Succeeded => (Tag::Run, "succeeded"),
             RunState::Cancelled => (Tag::Run, "was cancelled"),
-            RunState::Failed => (Tag::Trouble, "failed"),
+            RunState::Failed => (Tag::Problem, "failed"),
             RunState::Running => (Tag::Run, "goes on"),
         };
         let mut text = format!("run {id} {verdict}");
@@ -189,10 +189,10 @@ impl Story {
         if let Some(reason) = run.readable_reason.as_ref().or(run.reason.as_ref()) {
             text.push_str(&format!(": {reason}"));
         }
-        for (task, said) in tasks {
+        for (task, output) in tasks {
             text.push_str(&format!("; {}", self.task_text(task)));
-            if let Some(said) = said {
-                text.push_str(&format!(": \"{said}\""));
+            if let Some(output) = output {
+                text.push_str(&format!(": \"{output}\""));
             }
         }
         if *more > 0 {

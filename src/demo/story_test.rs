@@ -57,41 +57,41 @@ fn texts(lines: &[Line]) -> Vec<(Tag, &str)> {
 }
 
 #[test]
-fn a_first_look_and_a_quiet_one_are_no_news() {
+fn the_first_view_and_an_unchanged_one_print_nothing() {
     let mut story = Story::default();
-    assert_eq!(story.tell(&view(0)), []);
-    assert_eq!(story.tell(&view(1)), []);
+    assert_eq!(story.describe_changes(&view(0)), []);
+    assert_eq!(story.describe_changes(&view(1)), []);
     assert_eq!(story.leader(), Some("p1"));
 }
 
 #[test]
-fn a_change_of_leader_is_told_once_it_is_over() {
+fn a_change_of_leader_is_printed_once_it_is_over() {
     let mut story = Story::default();
-    story.tell(&view(0));
+    story.describe_changes(&view(0));
     let mut electing = view(1);
     electing.peers[0] = peer(1, "voter", 1, false);
-    assert_eq!(story.tell(&electing), []);
+    assert_eq!(story.describe_changes(&electing), []);
     assert!(status(&story).starts_with("2 of 3 peers, p1 leads"), "{}", status(&story));
     let alone = story.status(&BTreeSet::from(["p3"]));
     assert!(alone.starts_with("1 of 3 peers, no leader"), "{alone}");
     let mut elected = view(2);
     elected.peers = vec![peer(1, "voter", 2, false), peer(2, "leader", 2, true), peer(3, "voter", 2, true)];
-    assert_eq!(texts(&story.tell(&elected)), [(Tag::Peer, "p2 leads now (term 2)")]);
+    assert_eq!(texts(&story.describe_changes(&elected)), [(Tag::Peer, "p2 leads now (term 2)")]);
     // A peer that lags behind still reports the old leader.
-    assert_eq!(story.tell(&view(3)), []);
+    assert_eq!(story.describe_changes(&view(3)), []);
     assert_eq!(story.leader(), Some("p2"));
 }
 
 #[test]
-fn a_trigger_is_told_from_pending_to_recovery() {
+fn a_trigger_is_printed_from_pending_to_recovery() {
     let mut story = Story::default();
-    story.tell(&view(0));
+    story.describe_changes(&view(0));
     let mut pending = view(1);
     pending.triggers = vec![trigger("pending", 2.612)];
-    let told = story.tell(&pending);
+    let lines = story.describe_changes(&pending);
     let expected = "web-busy on web01 is pending: load1 is 2.61, > 2.5; it fires when that holds for 10s";
-    assert_eq!(texts(&told), [(Tag::Trigger, expected)]);
-    assert_eq!(story.tell(&pending), [], "it is told once");
+    assert_eq!(texts(&lines), [(Tag::Trigger, expected)]);
+    assert_eq!(story.describe_changes(&pending), [], "it is told once");
 
     let mut firing = view(12);
     firing.triggers = vec![trigger("firing", 3.3)];
@@ -99,32 +99,35 @@ fn a_trigger_is_told_from_pending_to_recovery() {
         event(11, "trigger-fired", "trigger `web-busy` fired on `web01`; run 1", json!({"run": 1})),
         event(11, "run-started", "run 1 started: shed-load", json!({"run": 1})),
     ];
-    assert_eq!(texts(&story.tell(&firing)), [(Tag::Firing, "trigger web-busy fired on web01; run 1")]);
+    assert_eq!(
+        texts(&story.describe_changes(&firing)),
+        [(Tag::Firing, "trigger web-busy fired on web01; run 1")]
+    );
 
     let mut ok = view(30);
     ok.triggers = vec![trigger("ok", 0.9)];
     ok.events = vec![event(29, "trigger-recovered", "trigger `web-busy` recovered on `web01`", json!({}))];
-    assert_eq!(texts(&story.tell(&ok)), [(Tag::Trigger, "trigger web-busy recovered on web01")]);
+    assert_eq!(texts(&story.describe_changes(&ok)), [(Tag::Trigger, "trigger web-busy recovered on web01")]);
 }
 
 #[test]
-fn a_condition_that_did_not_hold_long_enough_is_told() {
+fn a_condition_that_did_not_hold_long_enough_is_printed() {
     let mut story = Story::default();
-    story.tell(&view(0));
+    story.describe_changes(&view(0));
     let mut pending = view(1);
     pending.triggers = vec![trigger("pending", 2.6)];
-    assert_eq!(story.tell(&pending).len(), 1);
+    assert_eq!(story.describe_changes(&pending).len(), 1);
     let mut ok = view(2);
     ok.triggers = vec![trigger("ok", 2.4)];
-    let told = story.tell(&ok);
-    assert_eq!(texts(&told), [(Tag::Trigger, "web-busy on web01 is ok again: it did not hold for 10s")]);
-    assert_eq!(story.tell(&ok), []);
+    let lines = story.describe_changes(&ok);
+    assert_eq!(texts(&lines), [(Tag::Trigger, "web-busy on web01 is ok again: it did not hold for 10s")]);
+    assert_eq!(story.describe_changes(&ok), []);
 }
 
 #[test]
-fn a_run_is_told_with_its_tasks_and_what_they_said() {
+fn a_run_is_printed_with_its_tasks_and_their_output() {
     let mut story = Story::default();
-    story.tell(&view(0));
+    story.describe_changes(&view(0));
     let run = |state: &str| {
         let defaults = json!({"id": 1, "cause": {"type": "trigger"}, "steps": [], "current": 0, "asking": 0,
             "cancel_requested": false, "paused": false});
@@ -148,22 +151,22 @@ fn a_run_is_told_with_its_tasks_and_what_they_said() {
             json!({"run": 10, "actor": "token/admin"}),
         ),
     ];
-    let said = Some("load target 0.9 -> 0.2".to_owned());
-    let well = Ended { run: run("succeeded"), tasks: vec![(task("succeeded", 1, None), said)], more: 0 };
+    let output = Some("load target 0.9 -> 0.2".to_owned());
+    let well = Ended { run: run("succeeded"), tasks: vec![(task("succeeded", 1, None), output)], more: 0 };
     let failed = task("failed", 2, Some("exit code 3"));
     let ill = Ended { run: run("failed"), tasks: vec![(failed, None)], more: 4 };
     view.ended = BTreeMap::from([(1, well), (2, ill)]);
-    let told = story.tell(&view);
+    let lines = story.describe_changes(&view);
     let expected = [
         (Tag::Run, "run 1 succeeded after 1.0 s; shed-load on web01 by p2: \"load target 0.9 -> 0.2\""),
         (
-            Tag::Trouble,
+            Tag::Problem,
             "run 2 failed after 1.0 s; shed-load on web01 by p2, attempt 2 (exit code 3); and 4 more",
         ),
         (Tag::Run, "run 9 succeeded"),
         (Tag::Run, "run 10 started on host web01: node -v, by token/admin"),
     ];
-    assert_eq!(texts(&told), expected);
+    assert_eq!(texts(&lines), expected);
 }
 
 #[test]
@@ -174,12 +177,12 @@ fn a_peer_is_called_by_its_name() {
         event(0, "peer-lost", "peer 3 is not heard of any more", json!({"peer": 3})),
         event(1, "peer-started", "peer 9 takes work", json!({"peer": 9})),
     ];
-    let told = story.tell(&view);
+    let lines = story.describe_changes(&view);
     let expected = [
         (Tag::Peer, "p3 no longer answers: the others take over its work"),
         (Tag::Peer, "peer 9 takes work"),
     ];
-    assert_eq!(texts(&told), expected);
+    assert_eq!(texts(&lines), expected);
 }
 
 fn series(counter: &str, node: &str, at: i64, value: f64) -> SeriesInfo {
@@ -200,23 +203,23 @@ fn the_status_counts_what_is_new() {
             series("load1", "web02", second / 2 * 2000, 3.6),
             series("uptime", "web01", 0, 12.0),
         ];
-        story.tell(&view);
+        story.describe_changes(&view);
     }
     let expected = "3 of 3 peers, p1 leads · 4 samples/s · load1  web01 0.51  web02 3.60";
     assert_eq!(status(&story), expected, "3.5 a second, rounded to even");
 }
 
 #[test]
-fn a_node_that_was_not_read_for_a_while_is_told() {
+fn a_node_that_was_not_read_for_a_while_is_printed() {
     let mut story = Story::default();
-    let mut told = Vec::new();
+    let mut lines = Vec::new();
     for (second, newest) in [(0, 0), (1, 0), (2, 2), (3, 2), (6, 6), (11, 6), (12, 12), (14, 14)] {
         let mut view = view(second);
         view.series =
             vec![series("load1", "web01", newest * 1000, 1.0), series("uptime", "web01", newest, 1.0)];
-        told.extend(story.tell(&view));
+        lines.extend(story.describe_changes(&view));
     }
-    assert_eq!(texts(&told), [(Tag::Samples, "web01 is read again, after 6 s")], "4 s is a single sample");
+    assert_eq!(texts(&lines), [(Tag::Samples, "web01 is read again, after 6 s")], "4 s is a single sample");
 }
 
 #[test]
@@ -224,7 +227,7 @@ fn of_many_nodes_the_busiest_are_shown() {
     let mut story = Story::default();
     let mut view = view(0);
     view.series = (0..20).map(|n| series("load1", &format!("web{n:02}"), 1, f64::from(n))).collect();
-    story.tell(&view);
+    story.describe_changes(&view);
     let status = status(&story);
     let expected = "load1  web19 19.00  web18 18.00  web17 17.00  web16 16.00  web15 15.00  web14 14.00";
     assert!(status.ends_with(expected), "{status}");

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::seed::{CLUSTER, SCALED_CLUSTER};
 
 /// How long it may take to read a view from one peer. After that, the next peer is tried.
-const LOOK_TIMEOUT: Duration = Duration::from_secs(4);
+const VIEW_TIMEOUT: Duration = Duration::from_secs(4);
 /// How long to retry a request that a peer can't answer.
 const TIMEOUT: Duration = Duration::from_millis(100);
 /// The maximum number of series, and of new events, that are read for a view.
@@ -24,7 +24,7 @@ const TRIGGERS_MAX: usize = 20;
 const RUNS_MAX: usize = 20;
 const TASKS_MAX: usize = 3;
 /// The maximum length of a task's output in the log, in characters.
-const SAID_CHARS_MAX: usize = 120;
+const OUTPUT_CHARS_MAX: usize = 120;
 
 /// The state of everything at one moment.
 #[derive(Clone, Debug)]
@@ -81,11 +81,11 @@ impl Viewer {
     ///
     /// # Errors
     /// If no peer answers. The error is that of the last peer.
-    pub(super) async fn look(&mut self) -> anyhow::Result<View> {
+    pub(super) async fn read(&mut self) -> anyhow::Result<View> {
         let mut failure = anyhow::anyhow!("there are no peers");
         for _ in 0..self.peers.len() {
             let client = &self.peers[self.at];
-            match timeout(LOOK_TIMEOUT, look_at(client, self.seen)).await {
+            match timeout(VIEW_TIMEOUT, read_view(client, self.seen)).await {
                 Ok(Ok((view, seen))) => {
                     self.seen = seen;
                     return Ok(view);
@@ -100,7 +100,7 @@ impl Viewer {
 }
 
 /// Reads a view from one peer. Also returns the id of its newest event.
-async fn look_at(client: &Client, seen: Option<u64>) -> anyhow::Result<(View, Option<u64>)> {
+async fn read_view(client: &Client, seen: Option<u64>) -> anyhow::Result<(View, Option<u64>)> {
     let at = jiff::Timestamp::now();
     let peers = client.peers().await.context("could not ask for peers")?;
     let (events, newest) = new_events(client, seen).await.context("could not ask for events")?;
@@ -162,18 +162,18 @@ async fn ended_run(client: &Client, id: u64) -> anyhow::Result<Ended> {
     let mut tasks = Vec::new();
     for task in all.into_iter().take(TASKS_MAX) {
         let output = client.output_text(task.id, None).await?;
-        tasks.push((task, telling_line(&output)));
+        tasks.push((task, summary_line(&output)));
     }
     Ok(Ended { run, tasks, more })
 }
 
 /// The largest program of `top`, or else the last line that is not empty. It is shortened if necessary.
-fn telling_line(output: &[u8]) -> Option<String> {
+fn summary_line(output: &[u8]) -> Option<String> {
     let text = String::from_utf8_lossy(output);
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     let largest = lines.clone().skip_while(|line| !line.ends_with("PROGRAM")).nth(1);
     let line = largest.or_else(|| lines.next_back())?;
-    let cut: String = line.chars().take(SAID_CHARS_MAX).collect();
+    let cut: String = line.chars().take(OUTPUT_CHARS_MAX).collect();
     Some(if cut.len() < line.len() { format!("{cut}...") } else { cut })
 }
 
@@ -182,13 +182,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_telling_line_is_found_and_cut() {
-        assert_eq!(telling_line(b""), None);
-        assert_eq!(telling_line(b"\n \n"), None);
-        assert_eq!(telling_line(b"first\n second \r\n\n").as_deref(), Some("second"));
-        assert_eq!(telling_line(b"\xff\xfe").as_deref(), Some("\u{fffd}\u{fffd}"));
-        assert_eq!(telling_line(b"CPU PROGRAM\n90 % java\n1 % sshd\n").as_deref(), Some("90 % java"));
-        let long = telling_line("\u{e9}".repeat(500).as_bytes()).map(|line| line.chars().count());
-        assert_eq!(long, Some(SAID_CHARS_MAX + 3));
+    fn the_summary_line_is_found_and_cut() {
+        assert_eq!(summary_line(b""), None);
+        assert_eq!(summary_line(b"\n \n"), None);
+        assert_eq!(summary_line(b"first\n second \r\n\n").as_deref(), Some("second"));
+        assert_eq!(summary_line(b"\xff\xfe").as_deref(), Some("\u{fffd}\u{fffd}"));
+        assert_eq!(summary_line(b"CPU PROGRAM\n90 % java\n1 % sshd\n").as_deref(), Some("90 % java"));
+        let long = summary_line("\u{e9}".repeat(500).as_bytes()).map(|line| line.chars().count());
+        assert_eq!(long, Some(OUTPUT_CHARS_MAX + 3));
     }
 }

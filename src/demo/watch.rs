@@ -18,25 +18,25 @@ const HOSTS_MANY: usize = 20;
 /// Receives the views. Dropping it stops the reading.
 pub(super) struct Watch {
     views: mpsc::Receiver<anyhow::Result<View>>,
-    _looking: AbortOnDropHandle<()>,
+    _reading: AbortOnDropHandle<()>,
 }
 
 impl Watch {
     /// Starts to read views.
     pub(super) fn start(mut viewer: Viewer, hosts: usize) -> Watch {
         let (sender, views) = mpsc::channel(1);
-        let looking = tokio::spawn(async move {
+        let reading = tokio::spawn(async move {
             let mut ticks = interval(if hosts < HOSTS_MANY { PERIOD } else { PERIOD_MANY });
             ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
                 ticks.tick().await;
-                let view = viewer.look().await;
+                let view = viewer.read().await;
                 if sender.send(view).await.is_err() {
                     return;
                 }
             }
         });
-        Watch { views, _looking: AbortOnDropHandle::new(looking) }
+        Watch { views, _reading: AbortOnDropHandle::new(reading) }
     }
 
     /// The next view, or why it could not be read. Cancel safe.

@@ -32,19 +32,19 @@ pub(super) fn text(
     for peer in &status.peers {
         let Some(pid) = peer.pid else { continue };
         let leads = if peer.leads { ", leads" } else { "" };
-        say(&mut text, &format!("  {}   {}   process {pid}{leads}", peer.name, peer.api));
+        push_line(&mut text, &format!("  {}   {}   process {pid}{leads}", peer.name, peer.api));
     }
     let kept = if temporary { "removed at the end" } else { "kept" };
-    say(&mut text, &format!("  data {} ({kept})", status.dir.display()));
-    say(&mut text, &format!("  token {}", status.token_file.display()));
+    push_line(&mut text, &format!("  data {} ({kept})", status.dir.display()));
+    push_line(&mut text, &format!("  token {}", status.token_file.display()));
 
-    say(&mut text, "\nIn another terminal:\n");
+    push_line(&mut text, "\nIn another terminal:\n");
     if let Some(program) = program {
-        say(&mut text, &format!("  alias rscaler={}", quoted(&program.display().to_string())));
+        push_line(&mut text, &format!("  alias rscaler={}", quoted(&program.display().to_string())));
     }
-    say(&mut text, &format!("  export RSCALER_API={}", urls.join(",")));
+    push_line(&mut text, &format!("  export RSCALER_API={}", urls.join(",")));
     let token_file = quoted(&status.token_file.display().to_string());
-    say(&mut text, &format!("  export RSCALER_TOKEN=$(cat {token_file})"));
+    push_line(&mut text, &format!("  export RSCALER_TOKEN=$(cat {token_file})"));
     text.push('\n');
 
     let host = status.hosts.first().map_or("web01", |host| host.name.as_str());
@@ -85,19 +85,19 @@ pub(super) fn text(
         hint(format!("rscaler demo {dir}restart {}", leader.name), "it catches up and takes work again");
     }
     if !installed.java {
-        say(
+        push_line(
             &mut text,
             "\nNo Java is installed here: with `apt install default-jre-headless` the demo also monitors a JVM.",
         );
     }
     if let Some(url) = urls.first() {
-        say(&mut text, &format!("\nOr in a browser, with that token: {url}"));
+        push_line(&mut text, &format!("\nOr in a browser, with that token: {url}"));
     }
-    say(&mut text, "\nCtrl-C ends everything. What happens:\n");
+    push_line(&mut text, "\nCtrl-C ends everything. What happens:\n");
     text
 }
 
-fn say(text: &mut String, line: &str) {
+fn push_line(text: &mut String, line: &str) {
     text.push_str(line);
     text.push('\n');
 }
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_not_be_done_is_not_said() {
+    fn the_welcome_omits_commands_that_cannot_work() {
         let alone = text(&status(1), None, false, false, NONE);
         assert!(alone.contains("apt install") && !alone.contains("jmx browse"), "{alone}");
         assert!(!alone.contains("deploy"), "{alone}");

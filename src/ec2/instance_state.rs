@@ -36,10 +36,10 @@ impl Ec2 {
             Some(InstanceStateName::Stopping | InstanceStateName::Stopped) => {
                 InstanceState::Stopped(end(found))
             }
-            _ if is_over(found) && reason == Some("Server.InsufficientInstanceCapacity") => {
+            _ if has_ended(found) && reason == Some("Server.InsufficientInstanceCapacity") => {
                 InstanceState::NoCapacity(end(found))
             }
-            _ if is_over(found) => InstanceState::Gone(end(found)),
+            _ if has_ended(found) => InstanceState::Gone(end(found)),
             Some(InstanceStateName::Running) => InstanceState::Running {
                 hostname: address(found, self.profile.address)?,
                 port: None,
@@ -72,7 +72,7 @@ fn state(instance: &Instance) -> Option<&InstanceStateName> {
 }
 
 /// Whether it does not run and will not run again. We never start a stopped instance.
-pub(super) fn is_over(instance: &Instance) -> bool {
+pub(super) fn has_ended(instance: &Instance) -> bool {
     use InstanceStateName::{ShuttingDown, Stopped, Stopping, Terminated};
     matches!(state(instance), Some(ShuttingDown | Terminated | Stopping | Stopped))
 }
@@ -123,7 +123,7 @@ mod tests {
                 .set_state_reason(reason)
                 .state_transition_reason(transition)
                 .build();
-            assert!(is_over(&instance));
+            assert!(has_ended(&instance));
             assert_eq!(end(&instance), expected);
         }
     }

@@ -7,7 +7,7 @@ use aws_sdk_ec2::operation::run_instances::RunInstancesError;
 use aws_sdk_ec2::types::{Instance, InstanceLifecycleType, InstanceType};
 
 use super::error::{failure, is_busy, reason};
-use super::instance_state::is_over;
+use super::instance_state::has_ended;
 use super::{Ec2, TOKEN, tag_filter};
 use rscaler_cloud::{LaunchResult, Launched, Order, ProviderError};
 
@@ -100,7 +100,7 @@ impl Ec2 {
         // There is more than one only if a cloud ignores client tokens. Then all peers choose the same.
         let chosen = instances.iter().min_by_key(|instance| {
             let launched = instance.launch_time().map(|time| time.secs());
-            (is_over(instance), launched, instance.instance_id())
+            (has_ended(instance), launched, instance.instance_id())
         });
         Ok(chosen.and_then(launched))
     }

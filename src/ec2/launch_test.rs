@@ -105,7 +105,7 @@ async fn a_request_has_the_form_that_ec2_accepts() {
 
 #[tokio::test]
 #[ignore = "needs moto"]
-async fn a_launch_tells_when_another_choice_may_work() {
+async fn a_launch_reports_when_another_choice_may_work() {
     let cloud = Cloud::start().await;
     let subnets = cloud.loopback_subnets(&["eu-west-1a", "eu-west-1b"]).await;
     let ec2 = connect(&profile(&cloud.url)).await;

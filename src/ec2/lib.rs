@@ -240,7 +240,7 @@ impl Provider for Ec2 {
     }
 
     async fn survey(&self, machines: &[Watched]) -> Survey {
-        self.look_at_all(machines).await
+        self.survey_all(machines).await
     }
 
     async fn interrupted(&self) -> Result<BTreeMap<String, String>, ProviderError> {

@@ -10,12 +10,12 @@ use rscaler_model::Ec2Profile;
 use tokio::time::Instant;
 
 /// The rate limit for other clouds is this many times that for AWS. They don't publish their limits.
-const ELSEWHERE: u32 = 4;
+const OTHER_CLOUD_FACTOR: u32 = 4;
 
 /// The region, the endpoint if it is not one of AWS, and the account if a role names it. Profiles without a role count as one account.
 type Account = (String, Option<String>, Option<String>);
 
-static PACES: parking_lot::Mutex<BTreeMap<Account, Weak<RateLimit>>> =
+static RATE_LIMITS: parking_lot::Mutex<BTreeMap<Account, Weak<RateLimit>>> =
     parking_lot::Mutex::new(BTreeMap::new());
 
 /// The allowance of this peer in one account and region.
@@ -38,11 +38,11 @@ impl RateLimit {
     pub(super) fn of(profile: &Ec2Profile, other_cloud: Option<&str>) -> Arc<RateLimit> {
         let account =
             (profile.region.clone(), other_cloud.map(String::from), profile.role_account().map(String::from));
-        let mut rate_limits = PACES.lock();
+        let mut rate_limits = RATE_LIMITS.lock();
         if let Some(rate_limit) = rate_limits.get(&account).and_then(Weak::upgrade) {
             return rate_limit;
         }
-        let times = if other_cloud.is_some() { ELSEWHERE } else { 1 };
+        let times = if other_cloud.is_some() { OTHER_CLOUD_FACTOR } else { 1 };
         let bucket = |size, refill_ms| Bucket::new(size * times, Duration::from_millis(refill_ms) / times);
         let rate_limit = Arc::new(RateLimit {
             ec2: bucket(25, 200),

@@ -22,14 +22,14 @@ pub(super) const IDS_MAX: usize = 100;
 /// What the callers of one profile share.
 #[derive(Default)]
 pub(super) struct Reads {
-    instances: Batch<Result<BTreeMap<String, Instance>, Unread>>,
+    instances: Batch<Result<BTreeMap<String, Instance>, ReadFailure>>,
     pub(super) health: Mutex<BTreeMap<Balancer, Arc<Batch<Standings>>>>,
     pub(super) target_kinds: TargetKinds,
     pub(super) service_times: ServiceTimes,
 }
 
 /// Why instances were not read.
-pub(super) struct Unread {
+pub(super) struct ReadFailure {
     pub(super) error: ProviderError,
     pub(super) is_throttled: bool,
 }
@@ -41,11 +41,11 @@ impl Ec2 {
         match &*shared {
             Ok(found) => Ok(found.get(id).cloned()),
             // The instance is read again alone, because one instance in a failing zone makes the whole shared request fail.
-            Err(unread) if is_shared && !unread.is_throttled => {
+            Err(read_failure) if is_shared && !read_failure.is_throttled => {
                 let alone = self.instances_by_id(vec![id.to_string()]).await;
-                alone.map(|mut found| found.remove(id)).map_err(|unread| unread.error)
+                alone.map(|mut found| found.remove(id)).map_err(|read_failure| read_failure.error)
             }
-            Err(unread) => Err(unread.error.clone()),
+            Err(read_failure) => Err(read_failure.error.clone()),
         }
     }
 
@@ -53,9 +53,9 @@ impl Ec2 {
     pub(super) async fn instances_by_id(
         &self,
         ids: Vec<String>,
-    ) -> Result<BTreeMap<String, Instance>, Unread> {
+    ) -> Result<BTreeMap<String, Instance>, ReadFailure> {
         let send = |ids| self.clients.ec2.describe_instances().set_instance_ids(Some(ids)).send();
-        let answers = of_known("describe", ids, send).await?;
+        let answers = send_for_known_ids("describe", ids, send).await?;
         let reservations = answers.into_iter().flat_map(|answer| answer.reservations.unwrap_or_default());
         let instances = reservations.flat_map(|reservation| reservation.instances.unwrap_or_default());
         Ok(instances.filter_map(|instance| Some((instance.instance_id.clone()?, instance))).collect())
@@ -65,9 +65,9 @@ impl Ec2 {
     pub(super) async fn statuses(
         &self,
         ids: Vec<String>,
-    ) -> Result<BTreeMap<String, InstanceStatus>, Unread> {
+    ) -> Result<BTreeMap<String, InstanceStatus>, ReadFailure> {
         let send = |ids| self.clients.ec2.describe_instance_status().set_instance_ids(Some(ids)).send();
-        let answers = of_known("describe the status of", ids, send).await?;
+        let answers = send_for_known_ids("describe the status of", ids, send).await?;
         let statuses = answers.into_iter().flat_map(|answer| answer.instance_statuses.unwrap_or_default());
         Ok(statuses.filter_map(|status| Some((status.instance_id.clone()?, status))).collect())
     }
@@ -75,11 +75,11 @@ impl Ec2 {
 
 /// Sends requests for all ids that EC2 knows. It refuses a whole request if it does not know one of them, so that one is
 /// repeated without the ids that the refusal names, or in halves if it names none.
-async fn of_known<A, E, F>(
+async fn send_for_known_ids<A, E, F>(
     verb: &str,
     ids: Vec<String>,
     send: impl Fn(Vec<String>) -> F,
-) -> Result<Vec<A>, Unread>
+) -> Result<Vec<A>, ReadFailure>
 where
     F: Future<Output = Result<A, SdkError<E>>>,
     E: ProvideErrorMetadata + std::error::Error + 'static,
@@ -97,7 +97,7 @@ where
         if !matches!(error.code(), Some(NOT_FOUND | "InvalidInstanceID.Malformed")) {
             let is_throttled = error.code() == Some("RequestLimitExceeded");
             let which = if let [id] = &part[..] { id.clone() } else { format!("{} instances", part.len()) };
-            return Err(Unread { error: failure(&format!("{verb} {which}"), error), is_throttled });
+            return Err(ReadFailure { error: failure(&format!("{verb} {which}"), error), is_throttled });
         }
         let asked = part.len();
         let message = error.message().unwrap_or_default();

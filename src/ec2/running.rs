@@ -8,8 +8,8 @@ use rscaler_types::Ec2Instance;
 
 use super::auto_scaling::GROUP_TAG;
 use super::error::failure;
-use super::launch::launched;
 use super::instance_state::address;
+use super::launch::launched;
 use super::{Ec2, PAGE_SIZE, tag, tag_filter, tags};
 use rscaler_cloud::{InstanceState, ProviderError};
 
@@ -59,7 +59,7 @@ impl Ec2 {
         ids: Vec<String>,
     ) -> BoxFuture<'_, Result<BTreeMap<String, InstanceState>, ProviderError>> {
         Box::pin(async move {
-            let found = self.instances_by_id(ids.clone()).await.map_err(|unread| unread.error)?;
+            let found = self.instances_by_id(ids.clone()).await.map_err(|read_failure| read_failure.error)?;
             Ok(ids
                 .into_iter()
                 .filter_map(|id| self.state_of(&id, found.get(&id)).ok().map(|state| (id, state)))

@@ -10,7 +10,7 @@ use rscaler_planners::target_groups::{TargetState, called};
 use tracing::warn;
 
 use super::error::failure;
-use super::reads::Unread;
+use super::reads::ReadFailure;
 use super::{Ec2, PROFILE, own_instance, tag_filter};
 use rscaler_cloud::survey::{Health, MachineStatus, Survey, Watched};
 use rscaler_cloud::{InstanceState, ProviderError};
@@ -28,10 +28,10 @@ const INTERRUPTED: [&str; 6] = [
 const SPOT_PAGE_SIZE: i32 = 1000;
 
 /// What each load balancer that answers says about its targets.
-type Balanced = BTreeMap<Balancer, BTreeMap<String, TargetState>>;
+type BalancerHealth = BTreeMap<Balancer, BTreeMap<String, TargetState>>;
 
 /// The part of a [`Survey`] about one zone.
-struct ZoneLook {
+struct ZoneSurvey {
     machine_statuses: Vec<(String, Result<MachineStatus, ProviderError>)>,
     is_throttled: bool,
 }
@@ -44,35 +44,35 @@ impl Ec2 {
         self.list(vec![exists, tag_filter(PROFILE, self.name.as_str())]).await
     }
 
-    pub(super) async fn look_at_all(&self, machines: &[Watched]) -> Survey {
+    pub(super) async fn survey_all(&self, machines: &[Watched]) -> Survey {
         let list = self.existing().await;
         let listed: BTreeMap<&str, &Instance> =
             list.iter().flatten().filter_map(|instance| Some((instance.instance_id()?, instance))).collect();
-        let balanced = self.balanced(machines).await;
+        let balancer_health = self.balancer_health(machines).await;
         // Each zone is read separately, because while one zone fails, EC2 answers only requests that name instances of other zones.
         let mut zones: BTreeMap<&str, Vec<&Watched>> = BTreeMap::new();
         for machine in machines {
             zones.entry(&machine.zone).or_default().push(machine);
         }
-        let mut looks = Vec::new();
+        let mut zone_surveys = Vec::new();
         for machines in zones.values() {
-            looks.push(self.look_at_zone(machines, &listed, &balanced));
+            zone_surveys.push(self.survey_zone(machines, &listed, &balancer_health));
         }
-        let looks = join_all(looks).await;
+        let zone_surveys = join_all(zone_surveys).await;
         Survey {
             own: list.map(|list| list.iter().map(own_instance).collect()),
-            is_throttled: looks.iter().any(|look| look.is_throttled),
-            machine_statuses: looks.into_iter().flat_map(|look| look.machine_statuses).collect(),
+            is_throttled: zone_surveys.iter().any(|zone| zone.is_throttled),
+            machine_statuses: zone_surveys.into_iter().flat_map(|zone| zone.machine_statuses).collect(),
             replace_unhealthy: self.profile.options.replace_unhealthy,
         }
     }
 
-    async fn look_at_zone(
+    async fn survey_zone(
         &self,
         machines: &[&Watched],
         listed: &BTreeMap<&str, &Instance>,
-        balanced: &Balanced,
-    ) -> ZoneLook {
+        balancer_health: &BalancerHealth,
+    ) -> ZoneSurvey {
         let mut unlisted: Vec<String> = machines.iter().map(|machine| machine.instance.clone()).collect();
         unlisted.retain(|id| !listed.contains_key(id.as_str()));
         let others = self.instances_by_id(unlisted).await;
@@ -82,7 +82,7 @@ impl Ec2 {
             let state = match (listed.get(instance.as_str()), &others) {
                 (Some(found), _) => self.state_of(instance, Some(found)),
                 (None, Ok(others)) => self.state_of(instance, others.get(instance)),
-                (None, Err(unread)) => Err(unread.error.clone()),
+                (None, Err(read_failure)) => Err(read_failure.error.clone()),
             };
             if let Ok(InstanceState::Running { .. }) = state {
                 running.push(instance.clone());
@@ -91,13 +91,14 @@ impl Ec2 {
         }
         let statuses = self.statuses(running).await;
         let machine_statuses = machines.iter().zip(states).map(|(machine, state)| {
-            let observed = state.and_then(|state| self.with_health(machine, state, &statuses, balanced));
+            let observed =
+                state.and_then(|state| self.with_health(machine, state, &statuses, balancer_health));
             (machine.instance.clone(), observed)
         });
-        let unread = [others.as_ref().err(), statuses.as_ref().err()];
-        ZoneLook {
+        let read_failure = [others.as_ref().err(), statuses.as_ref().err()];
+        ZoneSurvey {
             machine_statuses: machine_statuses.collect(),
-            is_throttled: unread.into_iter().flatten().any(|unread| unread.is_throttled),
+            is_throttled: read_failure.into_iter().flatten().any(|read_failure| read_failure.is_throttled),
         }
     }
 
@@ -106,35 +107,36 @@ impl Ec2 {
         &self,
         machine: &Watched,
         state: InstanceState,
-        statuses: &Result<BTreeMap<String, InstanceStatus>, Unread>,
-        balanced: &Balanced,
+        statuses: &Result<BTreeMap<String, InstanceStatus>, ReadFailure>,
+        balancer_health: &BalancerHealth,
     ) -> Result<MachineStatus, ProviderError> {
         let mut machine_status = MachineStatus::of(state);
         if let InstanceState::Running { impaired, .. } = &mut machine_status.state {
-            let status = statuses.as_ref().map_err(|unread| unread.error.clone())?.get(&machine.instance);
+            let status =
+                statuses.as_ref().map_err(|read_failure| read_failure.error.clone())?.get(&machine.instance);
             *impaired = status.and_then(impairment).map(String::from);
             machine_status.ends = status.and_then(planned_end);
             if self.profile.options.replace_unhealthy.is_some() {
-                machine_status.health = health(&self.registered(machine), status, balanced);
+                machine_status.health = health(&self.registered(machine), status, balancer_health);
             }
         }
         Ok(machine_status)
     }
 
-    async fn balanced(&self, machines: &[Watched]) -> Balanced {
-        let mut balanced = Balanced::new();
+    async fn balancer_health(&self, machines: &[Watched]) -> BalancerHealth {
+        let mut balancer_health = BalancerHealth::new();
         if self.profile.options.replace_unhealthy.is_none() {
-            return balanced;
+            return balancer_health;
         }
         let registered = machines.iter().flat_map(|machine| self.registered(machine));
         let balancers: BTreeSet<Balancer> = registered.map(|registration| registration.balancer).collect();
         for balancer in balancers {
             match self.standings(&balancer, Vec::new()).await {
-                Ok(all) => drop(balanced.insert(balancer, all.unwrap_or_default())),
+                Ok(all) => drop(balancer_health.insert(balancer, all.unwrap_or_default())),
                 Err(error) => warn!(?balancer, %error, "the health of machines is not known"),
             }
         }
-        balanced
+        balancer_health
     }
 
     fn registered(&self, machine: &Watched) -> Vec<Registration> {
@@ -197,13 +199,17 @@ fn planned_end(status: &InstanceStatus) -> Option<String> {
     })
 }
 
-fn health(registered: &[Registration], status: Option<&InstanceStatus>, balanced: &Balanced) -> Health {
+fn health(
+    registered: &[Registration],
+    status: Option<&InstanceStatus>,
+    balancer_health: &BalancerHealth,
+) -> Health {
     if status.and_then(|status| status.application_status()?.status()) == Some(&SummaryStatus::Impaired) {
         return Health::Bad("EC2's check of its application fails".to_string());
     }
     let mut health = Health::Good;
     for registration in registered {
-        match balanced.get(&registration.balancer).map(|all| all.get(&registration.target)) {
+        match balancer_health.get(&registration.balancer).map(|all| all.get(&registration.target)) {
             Some(Some(TargetState::Failing { why, .. })) => {
                 return Health::Bad(format!("{}: {why}", called(&registration.balancer)));
             }

@@ -20,7 +20,7 @@ use crate::telemetry::LogFormat;
 use rscaler_ssh::Secret;
 
 pub(crate) use peers::Peers;
-pub(crate) use read::{Layers, Mistakes, join_token_in};
+pub(crate) use read::{InvalidSettings, Layers, join_token_in};
 
 /// The prefix of settings in the environment.
 pub(crate) const ENV_PREFIX: &str = "RSCALER_SERVER_";
@@ -187,8 +187,8 @@ impl Config {
     /// Reads the file, the environment and the flags.
     ///
     /// # Errors
-    /// [`Mistakes`] with all errors.
-    pub(crate) fn read(flags: &Flags) -> Result<Config, Mistakes> {
+    /// [`InvalidSettings`] with all errors.
+    pub(crate) fn read(flags: &Flags) -> Result<Config, InvalidSettings> {
         let mut layers = Layers::default();
         if let Some(path) = &flags.config {
             layers.add_file(path);
@@ -196,7 +196,7 @@ impl Config {
         layers.add_environment(std::env::vars_os());
         layers.add_flags(flags);
         if flags.resume {
-            layers.forget_start();
+            layers.remove_first_start_settings();
         }
         layers.read()
     }
@@ -204,11 +204,11 @@ impl Config {
     /// Reads only a file, without the settings of the first start.
     ///
     /// # Errors
-    /// [`Mistakes`] with all errors.
-    pub(crate) fn of_file(path: &std::path::Path) -> Result<Config, Mistakes> {
+    /// [`InvalidSettings`] with all errors.
+    pub(crate) fn of_file(path: &std::path::Path) -> Result<Config, InvalidSettings> {
         let mut layers = Layers::default();
         layers.add_file(path);
-        layers.forget_start();
+        layers.remove_first_start_settings();
         layers.read()
     }
 

@@ -59,15 +59,15 @@ fn labels_may_be_pairs_or_a_list() {
 }
 
 #[test]
-fn a_no_break_space_is_told_with_its_line() {
+fn a_no_break_space_is_reported_with_its_line() {
     let mut layers = Layers::default();
     layers.add_yaml("data_dir: /x\nname:\u{a0}p1\ngrace: 10s\n", "peer.yaml");
-    let told = errors(layers);
-    assert!(told[0].starts_with("peer.yaml: line 2 has a no-break space"), "{told:?}");
+    let messages = errors(layers);
+    assert!(messages[0].starts_with("peer.yaml: line 2 has a no-break space"), "{messages:?}");
 }
 
 #[test]
-fn every_mistake_is_told_at_once_with_its_place() {
+fn all_invalid_settings_are_reported_at_once_with_their_sources() {
     let mut layers = Layers::default();
     layers.add_yaml("datadir: /x\ngrace: soon\nlog: {a: b}\n", "peer.yaml");
     layers.add_environment(environment(&[("RSCALER_SERVER_TASKS_MAX", "0")]));
@@ -79,7 +79,7 @@ fn every_mistake_is_told_at_once_with_its_place() {
         ..Flags::default()
     };
     layers.add_flags(&flags);
-    let told = errors(layers);
+    let messages = errors(layers);
     let expected = [
         "peer.yaml: `datadir` is not a setting; did you mean `data_dir`?",
         "peer.yaml: `log` must be a single value",
@@ -92,8 +92,8 @@ fn every_mistake_is_told_at_once_with_its_place() {
         "RSCALER_SERVER_TASKS_MAX: `0` is not a number from 1 to 10000",
         "`grace` in peer.yaml: `soon` is not a duration: use a number with ms, s, m or h, such as 90s",
     ];
-    assert_eq!(told, expected);
-    assert!(Mistakes(told).to_string().starts_with("9 settings are invalid:\n  - peer.yaml"));
+    assert_eq!(messages, expected);
+    assert!(InvalidSettings(messages).to_string().starts_with("9 settings are invalid:\n  - peer.yaml"));
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn a_file_that_is_not_there_is_a_mistake_and_an_empty_one_is_not() {
 fn a_peer_that_resumes_is_what_it_became() {
     let mut layers = Layers::default();
     layers.add_yaml("data_dir: /d\nbootstrap: true\njoin_token: t\n", "x.yaml");
-    layers.forget_start();
+    layers.remove_first_start_settings();
     assert_eq!(layers.read().unwrap().start, Start::Open);
 }
 
@@ -231,8 +231,8 @@ fn declared_peers_need_a_long_secret_and_no_other_way_to_start() {
         ),
     ];
     for (settings, expected) in table {
-        let told = read(&settings).unwrap_err().0;
-        assert!(told.len() == 1 && told[0].contains(expected), "{settings}: {told:?}");
+        let messages = read(&settings).unwrap_err().0;
+        assert!(messages.len() == 1 && messages[0].contains(expected), "{settings}: {messages:?}");
     }
 }
 
@@ -302,7 +302,7 @@ fn settings_that_cannot_be_right_get_a_warning() {
         layers.add_yaml(&format!("data_dir: /none\n{line}"), "peer.yaml");
         layers.read().unwrap()
     };
-    for (line, said) in [
+    for (line, expected) in [
         ("log: warning", "`warning` is not a log level"),
         ("log: 'rscaler=debug,verbose'", "`verbose` is not a log level"),
         ("peer_advertise: 0.0.0.0:7701", "others can't connect"),
@@ -310,7 +310,7 @@ fn settings_that_cannot_be_right_get_a_warning() {
         ("peer_advertise: p1:0", "others can't connect"),
         ("api_url: https://0.0.0.0/", "others can't connect"),
     ] {
-        assert!(read(line).warnings().concat().contains(said), "{line}");
+        assert!(read(line).warnings().concat().contains(expected), "{line}");
     }
     for line in
         ["log: WARN", "log: 'info,openraft'", "log: some::module", "log: other=trace", "peer: 0.0.0.0:7701"]
@@ -325,6 +325,6 @@ fn settings_that_cannot_be_right_get_a_warning() {
 fn declared_peers_need_no_data_directory() {
     let mut layers = Layers::default();
     layers.add_yaml("{peers: 'a:1,b:1', name: a, peers_secret_file: /none}", "peer.yaml");
-    layers.forget_start();
+    layers.remove_first_start_settings();
     assert!(layers.read().unwrap().data_dir.is_absolute());
 }

@@ -107,14 +107,14 @@ impl Round<'_> {
         if let Some(error) = &failure {
             warn!(profile = %self.profile, %error, "load balancers could not be updated");
         }
-        if let Err(error) = self.note_limit_failure(failure.as_ref()).await {
+        if let Err(error) = self.store_limit_failure(failure.as_ref()).await {
             warn!(profile = %self.profile, %error, "the state of the size limits could not be stored");
         }
         self.profile
     }
 
     /// Stores a failure that is caused by a size limit. It goes into the profile's row, because it belongs to no single host.
-    async fn note_limit_failure(&self, error: Option<&RoundError>) -> Result<(), SubmitError> {
+    async fn store_limit_failure(&self, error: Option<&RoundError>) -> Result<(), SubmitError> {
         let before = self.handle.read(|state| target_groups::withdrawals(state, &self.profile));
         let has_changed_limits = !before.minimums.is_empty() || !before.maximums.is_empty();
         let mut failure = if has_changed_limits { error.map(RoundError::to_string) } else { None };
@@ -130,7 +130,7 @@ impl Round<'_> {
             Ok(provider) => provider,
             Err(error) => {
                 for host in self.hosts.iter().filter(|host| !host.is_settled()) {
-                    self.note(host, Attachment::Changing(Some(error.to_string()))).await?;
+                    self.store_attachment(host, Attachment::Changing(Some(error.to_string()))).await?;
                 }
                 return Err(error.into());
             }
@@ -191,7 +191,7 @@ impl Round<'_> {
         if !planned.calls.is_empty() {
             // From here on, no job relies on the old attachment. One may have done so while AWS was read, hence the second look.
             if !matches!(host.attachment, Attachment::Changing(_)) {
-                self.note(host, Attachment::Changing(None)).await?;
+                self.store_attachment(host, Attachment::Changing(None)).await?;
             }
             self.handle.linearize().await?;
             if !self.is_still_wanted(host) {
@@ -202,7 +202,7 @@ impl Round<'_> {
             Ok(()) => planned.attachment.clone(),
             Err(error) => Attachment::Changing(Some(error.to_string())),
         };
-        Ok(self.note(host, attachment).await?)
+        Ok(self.store_attachment(host, attachment).await?)
     }
 
     fn is_still_wanted(&self, host: &Host) -> bool {
@@ -213,7 +213,7 @@ impl Round<'_> {
     }
 
     /// Adds an entry to the log only if the attachment is new.
-    async fn note(&self, host: &Host, attachment: Attachment) -> Result<(), SubmitError> {
+    async fn store_attachment(&self, host: &Host, attachment: Attachment) -> Result<(), SubmitError> {
         let mut attachment = self.handle.read(|state| target_groups::storable(state, attachment));
         if let Attachment::Changing(Some(why)) | Attachment::Withheld(Some(why)) = &mut attachment {
             why.truncate(why.floor_char_boundary(Scaling::REASON_BYTES_MAX));

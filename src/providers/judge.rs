@@ -12,7 +12,7 @@ use rscaler_cloud::survey::{Health, MachineStatus};
 
 /// What the state says about a machine.
 #[derive(Clone, Default)]
-pub(super) struct Stored {
+pub(super) struct StoredMachine {
     pub(super) hostname: String,
     /// See [`follows_list`].
     pub(super) follows_list: bool,
@@ -32,7 +32,7 @@ impl FailureMemory {
     /// The reports, each with its reason.
     pub(super) fn judge(
         &mut self,
-        stored: &Stored,
+        stored: &StoredMachine,
         machine_status: MachineStatus,
         replace_unhealthy: Option<Duration>,
         now: Timestamp,
@@ -50,14 +50,15 @@ impl FailureMemory {
                 }
             }
             InstanceState::Running { hostname, .. } => {
-                let follows = stored.follows_list || is_lent(&hostname) && is_lent(&stored.hostname);
+                let follows = stored.follows_list
+                    || is_ephemeral_address(&hostname) && is_ephemeral_address(&stored.hostname);
                 if hostname != stored.hostname && follows {
                     reports.push((MachineState::Moved, hostname));
                 }
                 if stored.is_impaired {
                     reports.push((MachineState::Recovered, String::new()));
                 }
-                let trouble = if machine_status.ends.is_some() {
+                let unhealthy_state = if machine_status.ends.is_some() {
                     MachineState::Retiring
                 } else {
                     MachineState::Unhealthy
@@ -77,7 +78,7 @@ impl FailureMemory {
                 if !stored.is_unhealthy
                     && let Some(why) = why
                 {
-                    reports.push((trouble, why));
+                    reports.push((unhealthy_state, why));
                 }
             }
             InstanceState::Starting | InstanceState::Missing => {}
@@ -96,7 +97,7 @@ pub(super) fn follows_list(state: &State, node: &Name, source: &MachineSource) -
 
 /// Whether an instance loses this address when it is stopped: a public IPv4 address, or the name that EC2 makes of it. A node that
 /// has any other address keeps it, since a person may have given it.
-pub(super) fn is_lent(hostname: &str) -> bool {
+pub(super) fn is_ephemeral_address(hostname: &str) -> bool {
     match hostname.parse() {
         // 100.64.0.0/10 is for networks of providers, and VPNs use it too.
         Ok(IpAddr::V4(ip)) => {
@@ -124,12 +125,12 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_is_reported_when_its_trouble_has_lasted() {
+    fn a_machine_is_reported_when_its_problem_has_lasted() {
         let good = || running("203.0.113.7");
         let bad = || MachineStatus { health: Health::Bad("timeout".to_string()), ..good() };
         let unknown = || MachineStatus { health: Health::Unknown, ..good() };
         let stopped = || MachineStatus::of(InstanceState::Stopped("by hand".to_string()));
-        let looks: [(MachineStatus, &[MachineState]); 15] = [
+        let sweeps: [(MachineStatus, &[MachineState]); 15] = [
             (bad(), &[]),
             (bad(), &[]),
             (good(), &[]),
@@ -146,9 +147,9 @@ mod tests {
             (running("203.0.113.8"), &[Moved, Recovered]),
             (MachineStatus { ends: Some("retired".to_string()), ..good() }, &[Retiring]),
         ];
-        let mut stored = Stored { hostname: "203.0.113.7".to_string(), ..Stored::default() };
+        let mut stored = StoredMachine { hostname: "203.0.113.7".to_string(), ..StoredMachine::default() };
         let mut failures = FailureMemory::default();
-        for ((machine_status, expected), minute) in looks.into_iter().zip(0..) {
+        for ((machine_status, expected), minute) in sweeps.into_iter().zip(0..) {
             let reports =
                 failures.judge(&stored, machine_status, Some(2 * MINUTE), Timestamp(0) + MINUTE * minute);
             assert_eq!(reports.iter().map(|(state, _)| *state).collect::<Vec<_>>(), expected, "{minute}");
@@ -164,7 +165,11 @@ mod tests {
 
     #[test]
     fn a_scripts_machine_follows_a_new_private_address() {
-        let stored = Stored { hostname: "10.0.0.7".to_string(), follows_list: true, ..Stored::default() };
+        let stored = StoredMachine {
+            hostname: "10.0.0.7".to_string(),
+            follows_list: true,
+            ..StoredMachine::default()
+        };
         let reports = FailureMemory::default().judge(&stored, running("10.0.0.8"), None, Timestamp(0));
         assert_eq!(reports, [(Moved, "10.0.0.8".to_string())]);
     }
@@ -179,7 +184,7 @@ mod tests {
             ("100.64.0.7", false),
         ];
         for (hostname, moves) in cases {
-            let stored = Stored { hostname: hostname.to_string(), ..Stored::default() };
+            let stored = StoredMachine { hostname: hostname.to_string(), ..StoredMachine::default() };
             let reports = FailureMemory::default().judge(&stored, running(name), None, Timestamp(0));
             assert_eq!(reports, Vec::from_iter(moves.then(|| (Moved, name.to_string()))), "{hostname}");
         }

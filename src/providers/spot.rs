@@ -11,7 +11,7 @@ use rscaler_state::State;
 use tokio::time::timeout;
 use tracing::warn;
 
-use super::sweep::{report, saw};
+use super::sweep::{machine_report, report};
 use super::{AccessError, Providers};
 
 pub(super) const PERIOD: Duration = Duration::from_secs(10);
@@ -28,7 +28,7 @@ pub(super) struct Notices {
 
 impl Notices {
     /// Asks each provider that has spot machines once, and reports the machines that it is about to interrupt.
-    pub(super) async fn look(&mut self, handle: &Handle, providers: &Providers) {
+    pub(super) async fn poll(&mut self, handle: &Handle, providers: &Providers) {
         let sources = handle.read(spot_machines);
         self.reported.retain(|instance| sources.values().any(|nodes| nodes.contains_key(instance)));
         let mut asked = Vec::new();
@@ -44,7 +44,7 @@ impl Notices {
                         seen.extend(
                             nodes
                                 .get(instance)
-                                .map(|node| saw(node, instance, MachineState::Interrupted, why)),
+                                .map(|node| machine_report(node, instance, MachineState::Interrupted, why)),
                         );
                     }
                 }

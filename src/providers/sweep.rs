@@ -18,7 +18,7 @@ use tracing::warn;
 use super::Providers;
 use super::attachments;
 use super::follow;
-use super::judge::{FailureMemory, Stored, follows_list};
+use super::judge::{FailureMemory, StoredMachine, follows_list};
 use super::spot::{self, Notices};
 use rscaler_cloud::survey::{MachineStatus, Survey, Watched};
 use rscaler_cloud::{InstanceState, OwnInstance, Provider, ProviderError};
@@ -40,7 +40,7 @@ pub struct Sweeper {
 /// What the state says about a machine in service.
 struct Serving {
     node: Name,
-    stored: Stored,
+    stored: StoredMachine,
     is_reached: bool,
     /// Whether a peer has got no answer at all from it, and none has got one since.
     is_silent: bool,
@@ -76,7 +76,7 @@ impl Sweeper {
                 loop {
                     ticks.tick().await;
                     if is_leader(&handle) {
-                        notices.look(&handle, &providers).await;
+                        notices.poll(&handle, &providers).await;
                     }
                 }
             };
@@ -191,16 +191,20 @@ impl Sweeper {
             };
             // A script that fails does so until a person fixes it.
             let error = survey.own.as_ref().err().or_else(|| machine_status_of(machine)?.as_ref().err());
-            let trouble = error.map(ToString::to_string).unwrap_or_default();
-            if matches!(source, MachineSource::Profile(_)) && trouble != *known {
-                seen.push(saw(node, &machine.instance, MachineState::Unseen, &trouble));
+            let failure = error.map(ToString::to_string).unwrap_or_default();
+            if matches!(source, MachineSource::Profile(_)) && failure != *known {
+                seen.push(machine_report(node, &machine.instance, MachineState::Unseen, &failure));
             }
             match machine_status {
                 Ok(machine_status) => {
                     let old = before.remove(&machine.instance).unwrap_or_default();
                     let failures = failures.entry(machine.instance.clone()).or_insert(old);
                     let reports = failures.judge(stored, machine_status, survey.replace_unhealthy, now);
-                    seen.extend(reports.iter().map(|(state, why)| saw(node, &machine.instance, *state, why)));
+                    seen.extend(
+                        reports
+                            .iter()
+                            .map(|(state, why)| machine_report(node, &machine.instance, *state, why)),
+                    );
                 }
                 Err(why) => *unseen.entry(why).or_default() += 1,
             }
@@ -254,7 +258,7 @@ impl Sweeper {
             "it was deleted, because its order was given up or already has another machine"
         };
         self.reported.insert(orphan.instance.clone());
-        Ok(Some(saw(&node, &orphan.instance, MachineState::Orphaned, reason)))
+        Ok(Some(machine_report(&node, &orphan.instance, MachineState::Orphaned, reason)))
     }
 }
 
@@ -295,7 +299,7 @@ fn in_service(state: &State, source: &MachineSource) -> (Vec<Serving>, Vec<Watch
         .filter(|(_, machine)| machine.source == *source && machine.stage == MachineStage::InService);
     let both = machines.filter_map(|(node, machine)| {
         let facts = state.machine_facts(node);
-        let stored = Stored {
+        let stored = StoredMachine {
             hostname: state.node(node).map(|node| node.hostname.clone()).unwrap_or_default(),
             follows_list: follows_list(state, node, source),
             is_impaired: machine.impaired,
@@ -317,7 +321,7 @@ fn in_service(state: &State, source: &MachineSource) -> (Vec<Serving>, Vec<Watch
     both.unzip()
 }
 
-pub(super) fn saw(node: &Name, instance: &str, state: MachineState, reason: &str) -> MachineSeen {
+pub(super) fn machine_report(node: &Name, instance: &str, state: MachineState, reason: &str) -> MachineSeen {
     MachineSeen { node: node.clone(), instance: instance.to_string(), state, reason: reason.to_string() }
 }
 

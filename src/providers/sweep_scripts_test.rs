@@ -57,7 +57,7 @@ impl Site {
         let watched = [Watched { instance: "7/ab".to_string(), zone: String::new(), registered: None }];
         let serving = [Serving {
             node: name("web-1"),
-            stored: Stored::default(),
+            stored: StoredMachine::default(),
             is_reached: answers,
             is_silent: !answers,
             unseen: String::new(),

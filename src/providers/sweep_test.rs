@@ -30,7 +30,7 @@ fn serving(instance: &str, is_silent: bool) -> Serving {
     Serving {
         unseen: String::new(),
         node: name(instance),
-        stored: Stored::default(),
+        stored: StoredMachine::default(),
         is_reached: !is_silent,
         is_silent,
     }

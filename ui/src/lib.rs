@@ -37,8 +37,8 @@ pub fn asset(path: &str, encodings: &str) -> Option<Asset> {
 
 /// Whether `encodings`, the value of a header `Accept-Encoding`, allows this one.
 pub fn accepts(encodings: &str, encoding: &str) -> bool {
-    encodings.split(',').any(|said| {
-        let mut parts = said.split(';').map(str::trim);
+    encodings.split(',').any(|item| {
+        let mut parts = item.split(';').map(str::trim);
         parts.next() == Some(encoding) && parts.all(|part| part != "q=0")
     })
 }

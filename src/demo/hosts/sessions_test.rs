@@ -189,7 +189,9 @@ async fn one_shell_is_kept_open_and_runs_check_after_check() {
     let mut shell = Dialogue::start(&client, "exec sh").await;
     for i in 0..200 {
         shell
-            .say(&format!("(read -r load rest < proc/loadavg; echo \"$load\") </dev/null; echo end-{i} $?"))
+            .send_line(&format!(
+                "(read -r load rest < proc/loadavg; echo \"$load\") </dev/null; echo end-{i} $?"
+            ))
             .await;
         assert!(shell.line().await.parse::<f64>().is_ok());
         assert_eq!(shell.line().await, format!("end-{i} 0"));
@@ -202,7 +204,7 @@ async fn asking_for_job_control_without_a_terminal_stops_nothing() {
     let client = world.client().await;
     let mut shell = Dialogue::start(&client, "exec sh").await;
     // Some shells refuse `set -m` (dash needs a terminal for it). All must continue to work.
-    shell.say("set -m; true & wait $!; echo here $?").await;
+    shell.send_line("set -m; true & wait $!; echo here $?").await;
     assert_eq!(shell.line().await, "here 0");
 }
 
@@ -211,7 +213,7 @@ async fn a_second_channel_ends_a_kept_shell_with_all_it_runs() {
     let world = World::start(&["web01"]).await;
     let client = world.client().await;
     let mut shell = Dialogue::start(&client, "exec sh").await;
-    shell.say("echo $$; sh -c 'echo $$; sleep 300'").await;
+    shell.send_line("echo $$; sh -c 'echo $$; sleep 300'").await;
     let group = shell.pid().await;
     let check = shell.pid().await;
     let killed = exec(&client, &format!("kill -s KILL -- -{group}")).await;
@@ -276,13 +278,13 @@ async fn setsid_and_timeout_work() {
     assert!(ended.stdout.is_empty() && ended.code != Some(0), "{ended:?}");
 
     let mut shell = Dialogue::start(&client, "exec sh").await;
-    shell.say("setsid sh -c 'echo $$; sleep 300 & echo $!; wait' </dev/null &").await;
+    shell.send_line("setsid sh -c 'echo $$; sleep 300 & echo $!; wait' </dev/null &").await;
     let group = shell.pid().await;
     let job = shell.pid().await;
     assert_eq!(exec(&client, &format!("kill -s KILL -- -{group}")).await.code, Some(0));
     wait_for_end_of(group).await;
     wait_for_end_of(job).await;
-    shell.say("echo still here").await;
+    shell.send_line("echo still here").await;
     assert_eq!(shell.line().await, "still here");
 }
 
@@ -299,7 +301,7 @@ async fn only_the_one_key_of_the_one_user_gets_in() {
 }
 
 #[tokio::test]
-async fn what_is_not_offered_is_refused_aloud() {
+async fn an_unsupported_request_gets_an_explicit_refusal() {
     let world = World::start(&["web01"]).await;
     let client = world.client().await;
     let refused = |mut channel: russh::Channel<russh::client::Msg>| async move {
@@ -370,7 +372,7 @@ async fn a_connection_has_ten_channels_and_gets_them_back() {
     }
     assert!(client.channel_open_session().await.is_err());
     for dialogue in &mut running {
-        dialogue.say("over").await;
+        dialogue.send_line("over").await;
         assert_eq!(dialogue.line().await, "over");
     }
     for dialogue in running {

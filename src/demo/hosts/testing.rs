@@ -151,7 +151,7 @@ impl Dialogue {
         Self { channel, unread: Vec::new() }
     }
 
-    pub(super) async fn say(&self, line: &str) {
+    pub(super) async fn send_line(&self, line: &str) {
         self.channel.data_bytes(format!("{line}\n")).await.unwrap();
     }
 
@@ -179,16 +179,16 @@ impl Dialogue {
     }
 }
 
-/// Waits until the result of `look` satisfies `is_it`. Panics with the last result after the time limit.
+/// Waits until the result of `observe` satisfies `is_expected`. Panics with the last result after the time limit.
 pub(super) async fn wait_for<T: Debug>(
     what: &str,
-    mut look: impl FnMut() -> T,
-    is_it: impl Fn(&T) -> bool,
+    mut observe: impl FnMut() -> T,
+    is_expected: impl Fn(&T) -> bool,
 ) -> T {
     let started = Instant::now();
     loop {
-        let seen = look();
-        if is_it(&seen) {
+        let seen = observe();
+        if is_expected(&seen) {
             return seen;
         }
         assert!(started.elapsed() < DEADLINE, "{what} did not come; last seen: {seen:?}");

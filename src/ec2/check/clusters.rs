@@ -85,7 +85,7 @@ async fn check_groups(ec2: &Ec2, used: &ClusterUse) -> Vec<Finding> {
             if let Some(found) = &found {
                 findings.push(finding(
                     format!("unhealthy hosts in {group}"),
-                    Ok(fate_of_unhealthy_hosts(found).to_string()),
+                    Ok(handling_of_unhealthy_hosts(found).to_string()),
                 ));
                 findings.extend(check_other_balancers(ec2, used, found).await);
             }
@@ -116,7 +116,7 @@ fn judge_group(group: Option<&AutoScalingGroup>) -> Verdict {
     Ok("exists".to_string())
 }
 
-fn fate_of_unhealthy_hosts(group: &AutoScalingGroup) -> &'static str {
+fn handling_of_unhealthy_hosts(group: &AutoScalingGroup) -> &'static str {
     if acts_on_target_health(group) {
         "rscaler deregisters them, and the group may then terminate and replace them"
     } else {

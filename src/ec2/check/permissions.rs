@@ -133,8 +133,8 @@ impl Ec2 {
     }
 
     async fn terminated_instance(&self) -> Option<String> {
-        let is_over = Filter::builder().name("instance-state-name").values("terminated").build();
-        let listed = self.list(vec![is_over, tag_filter(PROFILE, self.name.as_str())]).await.ok()?;
+        let has_ended = Filter::builder().name("instance-state-name").values("terminated").build();
+        let listed = self.list(vec![has_ended, tag_filter(PROFILE, self.name.as_str())]).await.ok()?;
         // The state is checked again here, because an API that ignores dry runs may ignore filters too.
         listed.into_iter().find(is_terminated)?.instance_id
     }

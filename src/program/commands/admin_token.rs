@@ -9,12 +9,12 @@ use rscaler_cli::output;
 use rscaler_replication::engine::identity::is_taken;
 use tokio::time::{sleep, timeout};
 
-use super::owner::{self, Needs};
+use super::owner::{self, RequiredAccess};
 use super::setup::read_of_peer;
 use crate::server::admin_token::{self, FILE, REQUEST_FILE};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Args, Debug)]
 pub(crate) struct AdminTokenArgs {
@@ -32,13 +32,13 @@ pub(crate) async fn run(args: AdminTokenArgs) -> Done {
             dir.display()
         )));
     }
-    let _acting = owner::act_as_owner(dir, &Needs::default())?;
+    let _acting = owner::act_as_owner(dir, &RequiredAccess::default())?;
     admin_token::request(dir).map_err(|error| cannot_use(dir, error))?;
     eprintln!("waiting for the peer to make the token");
     let request = dir.join(REQUEST_FILE);
     let granted = async {
         while request.exists() {
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     if timeout(TIMEOUT, granted).await.is_err() {

@@ -14,7 +14,7 @@ use rscaler_replication::peer::{self, PeerConfig};
 use rscaler_util::durable;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::owner::{self, Needs};
+use super::owner::{self, RequiredAccess};
 use super::recovery_key::{self, BackupKey, is_standard_input};
 use crate::server::admin_token;
 use crate::server::peer::UNNAMED;
@@ -301,7 +301,7 @@ pub(crate) async fn restore(args: RestoreArgs) -> Done {
     let Unlocked { source, keyring, recovery_key } = unlock(&args.file, key_file).await?;
     let acting = owner::act_as_owner(
         &args.data_dir,
-        &Needs { addresses: vec![args.peer.clone()], ..Needs::default() },
+        &RequiredAccess { addresses: vec![args.peer.clone()], ..RequiredAccess::default() },
     )?;
     if let Some(note) = &acting.note {
         eprintln!("{note}");

@@ -138,7 +138,7 @@ fn each_noun_is_listed_in_both_numbers_and_both_orders() {
 }
 
 #[test]
-fn a_wrong_line_is_told_what_would_be_right() {
+fn a_wrong_command_line_gets_a_suggestion() {
     for (line, says) in [
         ("statsu", "did you mean `status`?"),
         ("trigers list", "did you mean `triggers`?"),

@@ -17,7 +17,7 @@ use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 use rscaler_cli::failure::Failure;
 
 /// What a peer must be able to open in its data directory.
-const OF_PEER: [&str; 9] =
+const PEER_FILES: [&str; 9] =
     ["identity", "keyring", "lock", "tls", "log", "state", "layers", "blocks", "snapshots"];
 const DEPTH_MAX: u32 = 2;
 /// The `CacheDirectory` of the unit.
@@ -26,7 +26,7 @@ const UNPRIVILEGED_PORT_MIN: u16 = 1024;
 
 /// What a command needs besides its data directory.
 #[derive(Default)]
-pub(super) struct Needs {
+pub(super) struct RequiredAccess {
     /// Files that it reads.
     pub files: Vec<PathBuf>,
     /// Each `host:port` on which it listens.
@@ -35,7 +35,7 @@ pub(super) struct Needs {
 
 /// Who a command runs as. Keep this until the command ends.
 #[derive(Default)]
-pub(super) struct Acting {
+pub(super) struct UserGuard {
     /// What to tell the person.
     pub note: Option<String>,
     /// Set if root could not switch to the owner. Dropping it gives the new files to the owner.
@@ -44,36 +44,37 @@ pub(super) struct Acting {
 
 /// If the process runs as root, switches to the user who owns `dir`. If that user lacks a right that the command needs, the process
 /// stays root and gives its new files to that user at the end. Call this before the command starts any work.
-pub(super) fn act_as_owner(dir: &Path, needs: &Needs) -> Result<Acting, Failure> {
-    let Some(owner) = Owner::for_root(dir) else { return Ok(Acting::default()) };
+pub(super) fn act_as_owner(dir: &Path, needs: &RequiredAccess) -> Result<UserGuard, Failure> {
+    let Some(owner) = Owner::for_root(dir) else { return Ok(UserGuard::default()) };
     let Owner { user, group } = owner;
     let shown = dir.display();
     // Stay root if some of the peer's files are not the owner's. Root has then run this peer before, perhaps on purpose.
-    if let Some(file) = foreign_file(dir, user) {
+    if let Some(file) = file_of_other_user(dir, user) {
         let note = format!(
             "running as root, because {} does not belong to user {user}. Before that user runs this peer: `sudo chown -R {user}:{group} {shown}`",
             file.display()
         );
-        return Ok(Acting { note: Some(note), _handover: None });
+        return Ok(UserGuard { note: Some(note), _handover: None });
     }
-    let tried = std::thread::scope(|scope| scope.spawn(|| owner.try_in_this_thread(dir, needs)).join());
+    let tried =
+        std::thread::scope(|scope| scope.spawn(|| owner.check_access_in_this_thread(dir, needs)).join());
     let acting = match tried.unwrap_or_else(|_| Err(anyhow!("the check has failed"))) {
         Ok(()) => {
             owner
-                .take_over_process()
+                .switch_process()
                 .map_err(|error| Failure::Failed(format!("cannot become user {user}: {error}")))?;
-            Acting { note: Some(format!("running as user {user}, who owns {shown}")), _handover: None }
+            UserGuard { note: Some(format!("running as user {user}, who owns {shown}")), _handover: None }
         }
         Err(why) => {
             let note = format!(
                 "running as root, because user {user} can't ({why:#}). That user gets the new files in {shown} at the end"
             );
-            let roots_own = entries(dir)
+            let owned_by_root = entries(dir)
                 .filter(|path| path.metadata().is_ok_and(|metadata| metadata.uid() == 0))
                 .collect();
-            Acting {
+            UserGuard {
                 note: Some(note),
-                _handover: Some(Handover { dir: dir.to_path_buf(), owner, roots_own }),
+                _handover: Some(Handover { dir: dir.to_path_buf(), owner, owned_by_root }),
             }
         }
     };
@@ -83,9 +84,9 @@ pub(super) fn act_as_owner(dir: &Path, needs: &Needs) -> Result<Acting, Failure>
 }
 
 /// Adds the remedy to the failure of a command, if the peer has a file of another user.
-pub(super) fn with_remedy(failure: Failure, dir: &Path) -> Failure {
+pub(super) fn with_chown_advice(failure: Failure, dir: &Path) -> Failure {
     let user = geteuid().as_raw();
-    match foreign_file(dir, user) {
+    match file_of_other_user(dir, user) {
         Some(file) if user != 0 => failure.and(&format!(
             ". {} belongs to another user: if this one is to run the peer, run `sudo chown -R {user} {}`",
             file.display(),
@@ -119,7 +120,7 @@ impl Owner {
 
     /// Switches this thread to the owner, and checks that it has the rights that the command needs. The error says which one is
     /// missing. The calling thread must end afterwards, because it is no longer root.
-    fn try_in_this_thread(self, dir: &Path, needs: &Needs) -> anyhow::Result<()> {
+    fn check_access_in_this_thread(self, dir: &Path, needs: &RequiredAccess) -> anyhow::Result<()> {
         let user = Uid::from_raw(self.user);
         let group = Gid::from_raw(self.group);
         set_thread_groups(&[])
@@ -148,7 +149,7 @@ impl Owner {
     }
 
     #[allow(unsafe_code, reason = "only the C library changes the user of all threads")]
-    fn take_over_process(self) -> io::Result<()> {
+    fn switch_process(self) -> io::Result<()> {
         // SAFETY: an empty list needs no pointer, and the other calls take numbers.
         let has_failed = unsafe {
             libc::setgroups(0, std::ptr::null()) != 0
@@ -181,12 +182,13 @@ struct Handover {
     dir: PathBuf,
     owner: Owner,
     /// The entries that root already owned before the command. They are not the peer's, so they keep their owner.
-    roots_own: BTreeSet<PathBuf>,
+    owned_by_root: BTreeSet<PathBuf>,
 }
 
 impl Drop for Handover {
     fn drop(&mut self) {
-        let paths: Vec<PathBuf> = entries(&self.dir).filter(|path| !self.roots_own.contains(path)).collect();
+        let paths: Vec<PathBuf> =
+            entries(&self.dir).filter(|path| !self.owned_by_root.contains(path)).collect();
         if paths.is_empty() {
             return;
         }
@@ -205,7 +207,7 @@ fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 }
 
 /// A file of the peer in `dir` that does not belong to `user`.
-fn foreign_file(dir: &Path, user: u32) -> Option<PathBuf> {
+fn file_of_other_user(dir: &Path, user: u32) -> Option<PathBuf> {
     fn below(path: PathBuf, user: u32, depth: u32) -> Option<PathBuf> {
         if path.metadata().ok()?.uid() != user {
             return Some(path);
@@ -213,5 +215,5 @@ fn foreign_file(dir: &Path, user: u32) -> Option<PathBuf> {
         let depth = depth.checked_sub(1)?;
         entries(&path).find_map(|inner| below(inner, user, depth))
     }
-    OF_PEER.iter().find_map(|name| below(dir.join(name), user, DEPTH_MAX))
+    PEER_FILES.iter().find_map(|name| below(dir.join(name), user, DEPTH_MAX))
 }

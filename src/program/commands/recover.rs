@@ -9,7 +9,7 @@ use rscaler_replication::peer::{self, LogDamage, Survivor};
 use serde_json::json;
 use tokio::net::TcpStream;
 
-use super::owner::{self, Needs};
+use super::owner::{self, RequiredAccess};
 use rscaler_cli::failure::{Done, Failure};
 use rscaler_cli::output;
 use rscaler_cli::output::Format;
@@ -35,7 +35,7 @@ pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
     if !args.dry_run {
         check_can_ask(args.yes, "continue with this peer alone")?;
     }
-    let acting = owner::act_as_owner(&args.data_dir, &Needs::default())?;
+    let acting = owner::act_as_owner(&args.data_dir, &RequiredAccess::default())?;
     if let Some(note) = &acting.note {
         eprintln!("{note}");
     }
@@ -92,7 +92,7 @@ pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
 }
 
 fn failed(error: peer::Error, data_dir: &Path) -> Failure {
-    owner::with_remedy(Failure::Failed(format!("{:#}", anyhow::Error::from(error))), data_dir)
+    owner::with_chown_advice(Failure::Failed(format!("{:#}", anyhow::Error::from(error))), data_dir)
 }
 
 fn describe_damage(damage: LogDamage) -> String {

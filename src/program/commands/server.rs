@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use clap::Args;
 use rscaler_replication::engine::identity::DataDir;
 
-use super::owner::{self, Needs};
+use super::owner::{self, RequiredAccess};
 use crate::config::{Config, Flags, Start};
 use crate::server::reload::Reloader;
 use crate::server::{peer, systemd};
@@ -23,9 +23,9 @@ pub(crate) struct ServerArgs {
 
 pub(crate) async fn run(args: ServerArgs) -> Done {
     let reloader = Reloader::new(args.flags.clone())?;
-    let config = Config::read(&args.flags).map_err(|mistakes| Failure::Usage(mistakes.to_string()))?;
+    let config = Config::read(&args.flags).map_err(|errors| Failure::Usage(errors.to_string()))?;
     telemetry::init(config.log_format, &config.log).map_err(|error| Failure::Usage(error.to_string()))?;
-    let needs = Needs {
+    let needs = RequiredAccess {
         files: config.api_tls.iter().flat_map(|files| [files.cert.clone(), files.key.clone()]).collect(),
         addresses: vec![config.api.to_string(), config.peer.clone()],
     };
@@ -59,7 +59,7 @@ pub(crate) async fn run(args: ServerArgs) -> Done {
     let data_dir = config.data_dir.clone();
     peer::run(config, reloader, args.flags.resume)
         .await
-        .map_err(|error| owner::with_remedy(Failure::Failed(format!("{error:#}")), &data_dir))
+        .map_err(|error| owner::with_chown_advice(Failure::Failed(format!("{error:#}")), &data_dir))
 }
 
 /// Refuses to start an existing peer without an address if it has peers on other machines. Its settings were probably lost, and it

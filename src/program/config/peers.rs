@@ -27,7 +27,7 @@ pub(crate) struct Peers {
 }
 
 /// What other settings and the machine say about this peer.
-pub(super) struct Own<'a> {
+pub(super) struct OwnSettings<'a> {
     pub(super) listen: Option<&'a str>,
     pub(super) advertise: Option<&'a str>,
     /// The setting `name`, or else the machine's host name.
@@ -101,7 +101,7 @@ pub(super) fn list(text: &str) -> Result<Vec<String>, InvalidValue> {
 }
 
 /// Finds this peer among `addrs`. DNS is asked last, because it may not know the names yet.
-pub(super) fn own_address(addrs: &[String], own: &Own<'_>) -> Result<String, InvalidValue> {
+pub(super) fn own_address(addrs: &[String], own: &OwnSettings<'_>) -> Result<String, InvalidValue> {
     if let Some(advertise) = own.advertise {
         return find_listed(addrs, advertise)
             .ok_or_else(|| InvalidValue::AdvertisedAddressNotListed(advertise.to_string()));
@@ -116,7 +116,7 @@ pub(super) fn own_address(addrs: &[String], own: &Own<'_>) -> Result<String, Inv
     if found.is_empty() {
         let listen_ip =
             own.listen.and_then(|listen| ip_of(split(listen).0)).filter(|ip| !ip.is_unspecified());
-        found = candidates.into_iter().filter(|addr| leads_here(addr, listen_ip)).collect();
+        found = candidates.into_iter().filter(|addr| resolves_to_this_machine(addr, listen_ip)).collect();
     }
     match found.as_slice() {
         [one] => Ok(one.to_string()),
@@ -130,7 +130,7 @@ fn find_listed(addrs: &[String], wanted: &str) -> Option<String> {
 }
 
 /// Whether `addr` resolves to `listen_ip` or, without that, to any address of this machine.
-fn leads_here(addr: &str, listen_ip: Option<IpAddr>) -> bool {
+fn resolves_to_this_machine(addr: &str, listen_ip: Option<IpAddr>) -> bool {
     let mut ips = addr.to_socket_addrs().into_iter().flatten().map(|addr| addr.ip());
     ips.any(|ip| listen_ip.map_or_else(|| UdpSocket::bind((ip, 0)).is_ok(), |own| own == ip))
 }
@@ -163,7 +163,7 @@ mod tests {
         name: &str,
     ) -> Result<String, InvalidValue> {
         let addrs = list(text)?;
-        let own = own_address(&addrs, &Own { listen, advertise, name })?;
+        let own = own_address(&addrs, &OwnSettings { listen, advertise, name })?;
         let peers = Peers { addrs, own, secret: None };
         Ok(format!("{} {} {}", peers.own, peers.listen(), peers.name()))
     }
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_leaves_a_doubt_is_refused() {
+    fn an_invalid_or_ambiguous_list_of_peers_is_refused() {
         let table = [
             ("a:1,A:1", None, None, "`a:1` is listed twice"),
             ("a:1,b", None, None, "`b` is not host:port"),
@@ -207,8 +207,8 @@ mod tests {
             ("127.0.0.1:1,127.0.0.2:1", Some("127.0.0.3:1"), None, "none of these addresses"),
         ];
         for (text, listen, advertise, expected) in table {
-            let told = read(text, listen, advertise, "x").unwrap_err().to_string();
-            assert!(told.starts_with(expected), "{text}: {told}");
+            let message = read(text, listen, advertise, "x").unwrap_err().to_string();
+            assert!(message.starts_with(expected), "{text}: {message}");
         }
     }
 }

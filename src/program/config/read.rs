@@ -14,7 +14,7 @@ use rscaler_replication::engine::identity::is_taken;
 use rscaler_types::Span;
 
 use super::error::InvalidValue;
-use super::peers::{self, Own, Peers};
+use super::peers::{self, OwnSettings, Peers};
 use super::{Config, ENV_PREFIX, Flags, SETTINGS, Start, TlsFiles};
 use crate::telemetry::{self, LogFormat};
 use rscaler_cli::prompt;
@@ -33,21 +33,21 @@ pub(super) const LABELS_MAX: usize = 16;
 
 /// All errors in the settings, one line each.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Mistakes(pub Vec<String>);
+pub(crate) struct InvalidSettings(pub Vec<String>);
 
-impl fmt::Display for Mistakes {
+impl fmt::Display for InvalidSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0.as_slice() {
             [one] => f.write_str(one),
             many => {
                 write!(f, "{} settings are invalid:", many.len())?;
-                many.iter().try_for_each(|mistake| write!(f, "\n  - {mistake}"))
+                many.iter().try_for_each(|error| write!(f, "\n  - {error}"))
             }
         }
     }
 }
 
-impl std::error::Error for Mistakes {}
+impl std::error::Error for InvalidSettings {}
 
 /// The settings as text, each with its source. Later layers override earlier ones.
 #[derive(Default)]
@@ -112,7 +112,7 @@ impl Layers {
             if name == "CONFIG" {
                 continue;
             }
-            if is_of_a_service(name) {
+            if is_kubernetes_service_variable(name) {
                 continue;
             }
             let source = format!("{ENV_PREFIX}{name}");
@@ -131,7 +131,7 @@ impl Layers {
     }
 
     /// Removes the settings that are only used at the first start.
-    pub(crate) fn forget_start(&mut self) {
+    pub(crate) fn remove_first_start_settings(&mut self) {
         for name in ["bootstrap", "join", "join_token", "join_token_file"] {
             self.values.remove(name);
         }
@@ -144,7 +144,8 @@ impl Layers {
                 self.values.insert(known, (text, source));
             }
             None => {
-                let hint = nearest(name).map_or(String::new(), |near| format!("; did you mean `{near}`?"));
+                let hint =
+                    similar_setting(name).map_or(String::new(), |near| format!("; did you mean `{near}`?"));
                 self.errors.push(format!("{} is not a setting{hint}", unknown()));
             }
         }
@@ -153,8 +154,8 @@ impl Layers {
     /// Checks and parses all settings.
     ///
     /// # Errors
-    /// [`Mistakes`].
-    pub(crate) fn read(mut self) -> Result<Config, Mistakes> {
+    /// [`InvalidSettings`].
+    pub(crate) fn read(mut self) -> Result<Config, InvalidSettings> {
         let is_declared = self.values.contains_key("peers");
         let given =
             self.take("data_dir").filter(|(dir, _)| !dir.is_empty()).map(|(dir, _)| PathBuf::from(dir));
@@ -189,10 +190,10 @@ impl Layers {
         let ms = Duration::from_millis;
         let second = Duration::from_secs(1);
         let timers = self.timers();
-        let renew_every = self.within("renew_every", ms(50), second).unwrap_or(ms(400));
+        let renew_every = self.duration_between("renew_every", ms(50), second).unwrap_or(ms(400));
         let tasks_max = self.parse("tasks_max", |text| count_up_to(10_000, text));
         let labels = self.parse("labels", peer_labels);
-        let grace = self.within("grace", second, second * 3600).unwrap_or(second * 30);
+        let grace = self.duration_between("grace", second, second * 3600).unwrap_or(second * 30);
         let requests_per_second = self.parse("requests_per_second", |text| count_up_to(10_000_000, text));
         let trusted_proxies = self.parse("trusted_proxies", str::parse).unwrap_or_default();
         let ssh = self.ssh_options();
@@ -204,7 +205,7 @@ impl Layers {
             disk: self.parse("script_disk", script_size),
         };
         if !self.errors.is_empty() {
-            return Err(Mistakes(self.errors));
+            return Err(InvalidSettings(self.errors));
         }
         Ok(Config {
             data_dir,
@@ -253,7 +254,7 @@ impl Layers {
             ("ssh_idle_close", &mut ssh.idle_close, second * 10, second * 86_400),
         ];
         for (name, time, min, max) in times {
-            if let Some(given) = self.within(name, min, max) {
+            if let Some(given) = self.duration_between(name, min, max) {
                 *time = given;
             }
         }
@@ -280,7 +281,7 @@ impl Layers {
         }
     }
 
-    fn within(&mut self, name: &'static str, min: Duration, max: Duration) -> Option<Duration> {
+    fn duration_between(&mut self, name: &'static str, min: Duration, max: Duration) -> Option<Duration> {
         self.parse(name, |text| match text.parse::<Span>().ok().map(Duration::from) {
             Some(time) if (min..=max).contains(&time) => Ok(time),
             Some(_) => Err(InvalidValue::DurationOutOfRange { text: text.to_string(), min, max }),
@@ -291,10 +292,10 @@ impl Layers {
     fn timers(&mut self) -> Timers {
         let ms = Duration::from_millis;
         let usual = Timers::default();
-        let given = self.within("heartbeat", ms(10), ms(100));
+        let given = self.duration_between("heartbeat", ms(10), ms(100));
         let heartbeat = given.unwrap_or(usual.heartbeat);
         // The lower bound leaves a vote time to sync to disk. The upper bound keeps sessions from expiring during an election.
-        let timeout = self.within("election_timeout", (heartbeat * 4).max(ms(100)), ms(900));
+        let timeout = self.duration_between("election_timeout", (heartbeat * 4).max(ms(100)), ms(900));
         let otherwise = given.map_or(usual.election_timeout(), |heartbeat| (heartbeat * 9).max(ms(100)));
         Timers::of(heartbeat, timeout.unwrap_or(otherwise))
     }
@@ -333,7 +334,7 @@ impl Layers {
         let name = name.map_or_else(host_name, String::from);
         let (addrs, own) = self.parse("peers", |text| {
             let addrs = peers::list(text)?;
-            let own = peers::own_address(&addrs, &Own { listen, advertise, name: &name })?;
+            let own = peers::own_address(&addrs, &OwnSettings { listen, advertise, name: &name })?;
             Ok::<_, InvalidValue>((addrs, own))
         })?;
         Some(Peers { addrs, own, secret: secret.flatten() })
@@ -416,7 +417,7 @@ pub(crate) fn join_token_in(file: &str) -> Result<Secret, InvalidValue> {
 
 /// Whether Kubernetes has set this variable for a service such as `rscaler-server` or `rscaler-server-peers`. Docker's links
 /// set the same ones. No setting has one of these words in its name.
-fn is_of_a_service(name: &str) -> bool {
+fn is_kubernetes_service_variable(name: &str) -> bool {
     name.split('_').any(|word| word == "PORT" || word == "SERVICE")
 }
 
@@ -476,7 +477,7 @@ fn read_file(path: &Path) -> std::io::Result<String> {
 }
 
 /// The known setting whose name is most similar to `name`, if there is a similar one.
-fn nearest(name: &str) -> Option<&'static str> {
+fn similar_setting(name: &str) -> Option<&'static str> {
     SETTINGS.iter().map(|(known, _)| *known).find(|known| is_similar(known, name))
 }
 

@@ -110,11 +110,11 @@ mod tests {
             let mut recorder = Recorder::default();
             let (first, second) = text.as_bytes().split_at(at);
             let lines = [recorder.output(AT, first), recorder.output(AT, second)];
-            let said = lines.iter().flatten().map(|line| {
+            let printed = lines.iter().flatten().map(|line| {
                 let event: serde_json::Value = serde_json::from_str(line).unwrap();
                 event[2].as_str().unwrap().to_owned()
             });
-            assert_eq!(said.collect::<String>(), text, "cut at {at}");
+            assert_eq!(printed.collect::<String>(), text, "cut at {at}");
             assert_eq!(recorder.end(AT), None);
         }
     }

@@ -17,7 +17,7 @@ use tracing::warn;
 pub(crate) const FILE: &str = "admin.token";
 /// An empty file that asks for a new token. The peer deletes it when [`FILE`] has that token.
 pub(crate) const REQUEST_FILE: &str = "admin.token.wanted";
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The control plane's first token. The file is written before the token's hash is proposed, so that a crash in between locks
 /// nobody out.
@@ -52,7 +52,7 @@ pub(super) async fn grant_requests(handle: Handle, data_dir: PathBuf, peer_name:
         {
             warn!("the requested admin token could not be made yet: {error:#}");
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

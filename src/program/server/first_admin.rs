@@ -15,7 +15,7 @@ use super::admin_token;
 use crate::config::Config;
 
 const NAME: &str = "admin";
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Whether the control plane has neither a token nor a user. The last admin can't be deleted, so then it is new.
@@ -79,8 +79,8 @@ pub(super) async fn wait(handle: &Handle, config: &Config, count: usize, status:
         let members = handle.members().await;
         let voters = members.iter().filter(|member| member.voter);
         let oldest = voters.clone().filter(|member| member.answers).map(|member| member.peer).min();
-        let is_its_turn = voters.count() >= count && oldest == Some(handle.local());
-        if is_its_turn
+        let must_create_admin = voters.count() >= count && oldest == Some(handle.local());
+        if must_create_admin
             && handle.linearize().await.is_ok()
             && is_missing(handle)
             && let Err(error) = create(handle, config).await
@@ -88,7 +88,7 @@ pub(super) async fn wait(handle: &Handle, config: &Config, count: usize, status:
             warn!("the first admin could not be created yet, trying again: {error:#}");
             sleep(RETRY_PAUSE).await;
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

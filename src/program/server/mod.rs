@@ -193,11 +193,11 @@ impl Running {
         let pool = Pool::new(options.ssh, Arc::new(ReplicatedHostKeys::new(handle.clone())));
         let targets = Arc::new(Targets::new(handle.clone()));
         let mut services = Services::default();
-        loops.into_iter().for_each(|(name, future)| services.start_plain(name, future));
+        loops.into_iter().for_each(|(name, future)| services.start(name, future));
 
         let (java, java_loop) = rscaler_jvm::java(options.java);
         let has_java = java.has_java();
-        services.start_plain("java", java_loop.run());
+        services.start("java", java_loop.run());
         let jvms = Arc::new(Jvms::new(java, pool.clone()));
         let jvm_targets = Arc::new(JvmTargets::new(handle.clone(), Arc::clone(&targets)));
         let prompts = Prompts::default();
@@ -214,15 +214,13 @@ impl Running {
         let open =
             move |value: &_| rscaler_inventory::text(&values, value, |_| ()).map_err(|why| why.to_string());
         let forwarding = forwarder.clone().run(Arc::new(open), stops.forwarding.clone());
-        services.start_plain("forwarder", pause::after(&handle, &stops.forwarding, forwarding));
+        services.start("forwarder", pause::after(&handle, &stops.forwarding, forwarding));
         if let Some(machine) = options.machine.clone() {
             let reporting =
                 report_own_machine(handle.clone(), machine, forwarder.clone(), Arc::clone(&observer));
             let stop = stops.forwarding.clone();
-            services.start_plain(
-                "own report",
-                async move { _ = stop.run_until_cancelled(reporting).await }.boxed(),
-            );
+            services
+                .start("own report", async move { _ = stop.run_until_cancelled(reporting).await }.boxed());
         }
         let collectors = Collectors::new(
             handle.clone(),
@@ -253,7 +251,7 @@ impl Running {
             },
         ));
         let kept = Arc::clone(&jvms);
-        services.start_plain("jvms", async move { kept.run().await }.boxed());
+        services.start("jvms", async move { kept.run().await }.boxed());
 
         let terminals = Arc::new(Terminals::new(handle.clone(), lease.clone()));
         let access = node_access::Access::new(
@@ -262,7 +260,7 @@ impl Running {
             pool.clone(),
             Arc::clone(&terminals),
         );
-        services.start_plain("api", api.serve(Arc::new(access), forwarder, stops.requests.clone()));
+        services.start("api", api.serve(Arc::new(access), forwarder, stops.requests.clone()));
 
         let capabilities = Capabilities {
             work: [Capabilities::SSH]
@@ -278,7 +276,7 @@ impl Running {
             version: env!("CARGO_PKG_VERSION").to_string(),
         };
         let watching = majority.run(capabilities.clone(), stops.collection.clone());
-        services.start_plain("majority", pause::after(&handle, &stops.collection, watching));
+        services.start("majority", pause::after(&handle, &stops.collection, watching));
         let session = session::Options {
             renew_every: options.renew_every,
             election_timeout: options.election_timeout,
@@ -286,33 +284,35 @@ impl Running {
             api_url: options.api_url,
         };
         let session = Session::new(handle.clone(), session, keeper, rscaler_handle::wall_clock);
-        services.start_apart("session", session.run(stops.drain.clone(), stops.session.clone()).boxed());
+        services
+            .start_on_own_thread("session", session.run(stops.drain.clone(), stops.session.clone()).boxed());
 
         let leading = leadership::run(handle.clone(), rscaler_handle::wall_clock, stops.leadership.clone());
-        services.start_apart("leadership", leading.boxed());
-        services.start_plain("planners", rscaler_scheduler::planning::run(handle.clone()).boxed());
+        services.start_on_own_thread("leadership", leading.boxed());
+        services.start("planners", rscaler_scheduler::planning::run(handle.clone()).boxed());
 
         let logging = rscaler_scheduler::event_log::run(handle.clone(), stops.event_log.clone());
-        services.start_plain("event log", logging.boxed());
+        services.start("event log", logging.boxed());
 
         let watcher = Arc::clone(&observer);
         let watched = lease.clone();
         let stopping = stops.drain.clone();
-        services.start_apart("steadiness", async move { watcher.watch(watched, stopping).await }.boxed());
-        services.start_plain("verdicts", async move { observer.judge_regularly().await }.boxed());
+        services
+            .start_on_own_thread("steadiness", async move { watcher.watch(watched, stopping).await }.boxed());
+        services.start("verdicts", async move { observer.judge_regularly().await }.boxed());
 
         let collecting = collectors.run(stops.collection.clone());
-        services.start_plain("collectors", pause::after(&handle, &stops.collection, collecting));
+        services.start("collectors", pause::after(&handle, &stops.collection, collecting));
 
         let asking =
             rscaler_providers::restore::run(handle.clone(), Arc::clone(&providers), stops.collection.clone());
-        services.start_plain("restore", asking);
+        services.start("restore", asking);
         let sweeper = Sweeper::new(handle.clone(), Arc::clone(&providers));
         let sweeping = sweeper.run(stops.collection.clone());
-        services.start_plain("sweeper", pause::after(&handle, &stops.collection, sweeping));
+        services.start("sweeper", pause::after(&handle, &stops.collection, sweeping));
 
         let resending = rscaler_executors::messages::resend::run(handle.clone(), stops.collection.clone());
-        services.start_plain("alerts", pause::after(&handle, &stops.collection, resending));
+        services.start("alerts", pause::after(&handle, &stops.collection, resending));
 
         let executors = Executors::new(rscaler_executors::Context {
             handle: handle.clone(),
@@ -326,10 +326,10 @@ impl Running {
         });
         let bounds = rscaler_executors::Options { tasks_max: options.tasks_max, prompts };
         let dispatcher = Dispatcher::new(handle.clone(), lease, Arc::new(executors), &bounds, metrics);
-        services.start_plain("executors", dispatcher.run(stops.drain.clone(), stops.attempts.clone()));
+        services.start("executors", dispatcher.run(stops.drain.clone(), stops.attempts.clone()));
 
         let kept = pool.clone();
-        services.start_plain("connections", async move { kept.maintain().await }.boxed());
+        services.start("connections", async move { kept.maintain().await }.boxed());
 
         info!("peer {} runs", handle.local());
         Running { handle, control_plane, pool, services, stops, grace: options.grace }

@@ -8,7 +8,7 @@ use rscaler_handle::Handle;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Runs `work` once the control plane is not paused, unless `stop` comes first.
 pub(super) fn after(
@@ -21,7 +21,7 @@ pub(super) fn after(
     let resumed = async move {
         // Also wait while the state is empty: a peer that has just joined does not know yet whether the control plane is paused.
         while handle.read(|state| state.peers().next().is_none() || state.is_plane_paused()) {
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     let held_back = async move {

@@ -55,7 +55,7 @@ pub(crate) async fn run(config: Config, reloader: Reloader, resumes: bool) -> an
     let is_full =
         ended.as_ref().is_err_and(|error| error.is::<DiskFull>() || may_wait && room::is_full(error));
     if is_full {
-        match room::start_anew()? {}
+        match room::restart_to_wait_for_space()? {}
     }
     ended
 }
@@ -91,7 +91,7 @@ async fn run_once(
     let mut peer = tokio::select! {
         biased;
         () = asked_to_stop(signals.as_mut()) => return Ok(()),
-        peer = visibly(api.listener(), api.tls(), &status, begin(&config, peer_config, &status)) => peer?,
+        peer = answer_while_starting(api.listener(), api.tls(), &status, begin(&config, peer_config, &status)) => peer?,
     };
     let handle = peer.handle(Arc::new(peer.blocks().clone()));
     let certificate = api.certify(&config, &handle.keyring())?;
@@ -108,7 +108,7 @@ async fn run_once(
         let waiting = first_admin::wait(&handle, &config, peers.addrs.len(), &status);
         tokio::select! {
             biased;
-            () = visibly(api.listener(), api.tls(), &status, waiting) => {}
+            () = answer_while_starting(api.listener(), api.tls(), &status, waiting) => {}
             why = failed(&peer) => anyhow::bail!(why),
             why = &mut giving_way => {
                 warn!("{why}");
@@ -208,16 +208,16 @@ async fn begin(config: &Config, own: PeerConfig, status: &watch::Sender<String>)
 
 /// Waits for a peer to start. If that takes long, the port of its API answers meanwhile that it is alive but not ready:
 /// otherwise a supervisor would take it for dead and stop it.
-async fn visibly<T>(
+async fn answer_while_starting<T>(
     listener: &TcpListener,
     tls: Option<Arc<rustls::ServerConfig>>,
     status: &watch::Sender<String>,
     starting: impl Future<Output = T>,
 ) -> T {
-    let told = status.subscribe();
+    let status_updates = status.subscribe();
     let answering = async {
         sleep(ANSWERED_WITHOUT).await;
-        answer_not_ready(listener, tls, "storage", told).await
+        answer_not_ready(listener, tls, "storage", status_updates).await
     };
     tokio::select! {
         biased;
@@ -299,7 +299,7 @@ mod tests {
         let status = watch::Sender::new(OPENING.to_string());
         let seen = tokio::time::timeout(
             Duration::from_secs(60),
-            visibly(&listener, None, &status, until_it_answers),
+            answer_while_starting(&listener, None, &status, until_it_answers),
         );
         assert!(seen.await.unwrap().to_string().contains("still opening its data"));
     }

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::error;
 
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// What was found last.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -36,7 +36,7 @@ pub(super) fn watch(
 ) -> BoxFuture<'static, String> {
     async move {
         loop {
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
             let probed = probe(&declaration, &identity, &handle).await;
             let mut restored = probed.iter().filter(|(_, peer)| peer.is_restored);
             if let (Some((addr, Probed { is_foreign: true, .. })), None) = (restored.next(), restored.next())

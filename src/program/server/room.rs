@@ -28,7 +28,7 @@ use super::api::Bound;
 use super::shutdown::Signals;
 use super::systemd;
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RESUME: &str = "--resume";
 
 /// Whether a peer can start.
@@ -41,39 +41,39 @@ pub(super) enum Room {
 }
 
 /// If the disk has too little space to open the data in `data_dir`, waits until there is enough. Meanwhile the API's port
-/// answers, if it is open. `had_none` is true if a write has found the disk full.
-pub(super) async fn wait(data_dir: &Path, api: Option<&Bound>, had_none: bool) -> anyhow::Result<Room> {
+/// answers, if it is open. `was_full` is true if a write has found the disk full.
+pub(super) async fn wait(data_dir: &Path, api: Option<&Bound>, was_full: bool) -> anyhow::Result<Room> {
     if std::fs::read("/proc/self/comm").is_ok_and(|name| name == b"exe\n") {
         restore_name();
     }
     // Keeps the directory locked while files are deleted.
     let data = DataDir::open(data_dir)?;
-    let (free, enough) = look(&data, had_none).await?;
+    let (free, enough) = free_up_space(&data, was_full).await?;
     // After a restart, always wait at least once: if a quota is used up, the disk seems to have space.
-    if free >= SpaceWatch::START_BYTES && !had_none {
+    if free >= SpaceWatch::START_BYTES && !was_full {
         return Ok(Room::Enough);
     }
     if free < enough {
         warn!(free, needed = enough, dir = %data_dir.display(), "the disk is full: waiting for space");
     }
-    let (why, told) = watch::channel(in_words(free, enough));
+    let (why, status_updates) = watch::channel(describe_space(free, enough));
     let mut signals = Signals::new()?;
     // Tell systemd that the start is complete. This wait may last until a person frees space, and must not block the command that
     // starts or upgrades the service.
-    systemd::ready(&in_words(free, enough));
+    systemd::ready(&describe_space(free, enough));
     let has_room = async {
         loop {
-            sleep(LOOK_EVERY).await;
-            match look(&data, true).await {
+            sleep(POLL_INTERVAL).await;
+            match free_up_space(&data, true).await {
                 Ok((free, enough)) if free >= enough => return,
-                Ok((free, enough)) => drop(why.send_replace(in_words(free, enough))),
+                Ok((free, enough)) => drop(why.send_replace(describe_space(free, enough))),
                 Err(error) => drop(why.send_replace(format!("the disk cannot be looked at: {error:#}"))),
             }
         }
     };
     let answering = async {
         let Some(api) = api else { return std::future::pending().await };
-        answer_not_ready(api.listener(), api.tls(), "disk", told).await
+        answer_not_ready(api.listener(), api.tls(), "disk", status_updates).await
     };
     tokio::select! {
         biased;
@@ -91,18 +91,18 @@ pub(super) async fn wait(data_dir: &Path, api: Option<&Bound>, had_none: bool) -
 
 /// Deletes files that are not needed. Returns how much space is free, and how much is needed before a peer whose disk was
 /// full can continue.
-async fn look(data: &DataDir, had_none: bool) -> anyhow::Result<(u64, u64)> {
+async fn free_up_space(data: &DataDir, was_full: bool) -> anyhow::Result<(u64, u64)> {
     let dir = data.path().to_path_buf();
-    let looked = tokio::task::spawn_blocking(move || {
+    let measured = tokio::task::spawn_blocking(move || {
         let enough = enough_bytes(&dir)?;
-        let free = make_room(&dir, if had_none { enough } else { SpaceWatch::START_BYTES })?;
+        let free = make_room(&dir, if was_full { enough } else { SpaceWatch::START_BYTES })?;
         // Compute this again, because it depends on the files that were just deleted.
         Ok((free, enough_bytes(&dir)?))
     });
-    looked.await?.map_err(|error: Error| anyhow::anyhow!("{}", error.chain()))
+    measured.await?.map_err(|error: Error| anyhow::anyhow!("{}", error.chain()))
 }
 
-fn in_words(free: u64, enough: u64) -> String {
+fn describe_space(free: u64, enough: u64) -> String {
     if free >= enough {
         return format!(
             "a write found no space although {} MiB are free: look at the inodes (`df -i`) and at quotas. No acknowledged \
@@ -122,7 +122,7 @@ pub(super) fn is_full(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| cause.downcast_ref::<std::io::Error>().is_some_and(is_disk_full))
 }
 
-/// Restores the name of the process. After [`start_anew`] it is `exe`, the name of the link that was started. Linux only.
+/// Restores the name of the process. After [`restart_to_wait_for_space`] it is `exe`, the name of the link that was started. Linux only.
 fn restore_name() {
     let program = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();
     if let Some(name) = program.file_name() {
@@ -134,7 +134,7 @@ fn restore_name() {
 ///
 /// # Errors
 /// The system refused. On success this function does not return.
-pub(super) fn start_anew() -> anyhow::Result<Infallible> {
+pub(super) fn restart_to_wait_for_space() -> anyhow::Result<Infallible> {
     info!("restarting to wait for space on the disk");
     restart(&[RESUME])
 }
@@ -142,7 +142,7 @@ pub(super) fn start_anew() -> anyhow::Result<Infallible> {
 /// Restarts this program in the same process, with its first arguments and these.
 ///
 /// # Errors
-/// Those of [`start_anew`].
+/// Those of [`restart_to_wait_for_space`].
 pub(super) fn restart(further: &[&str]) -> anyhow::Result<Infallible> {
     let mut arguments: Vec<OsString> = std::env::args_os().filter(|argument| argument != RESUME).collect();
     let name = if arguments.is_empty() { OsString::from("rscaler") } else { arguments.remove(0) };
@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_that_was_started_anew_gets_its_name_back() {
+    fn a_restarted_process_gets_its_name_back() {
         let name = || std::fs::read_to_string("/proc/self/comm").unwrap();
         let before = name();
         std::fs::write("/proc/self/comm", "exe").unwrap();

@@ -40,13 +40,13 @@ impl Services {
     }
 
     /// Starts a service on the current runtime.
-    pub(super) fn start_plain(&mut self, name: &'static str, service: BoxFuture<'static, ()>) {
+    pub(super) fn start(&mut self, name: &'static str, service: BoxFuture<'static, ()>) {
         self.spawn(name, service.map(Ok).boxed());
     }
 
     /// Starts a service on its own thread with a higher priority. For services that must act in time, or other peers
     /// would think that this one is down. Other work must not delay them.
-    pub(super) fn start_apart(&mut self, name: &'static str, service: BoxFuture<'static, ()>) {
+    pub(super) fn start_on_own_thread(&mut self, name: &'static str, service: BoxFuture<'static, ()>) {
         let (mut end, ended) = oneshot::channel();
         let spawned = thread::Builder::new().name(name.to_string()).spawn(move || {
             raise_priority();
@@ -77,12 +77,12 @@ impl Services {
     /// Waits until a service ends that was not told to, and returns the reason. Cancel safe.
     pub(super) async fn first_end(&mut self) -> String {
         match self.running.join_next_with_id().await {
-            Some(ended) => self.note(ended),
+            Some(ended) => self.remove_ended(ended),
             None => std::future::pending().await,
         }
     }
 
-    fn note(&mut self, ended: Ended) -> String {
+    fn remove_ended(&mut self, ended: Ended) -> String {
         let id = ended.as_ref().map_or_else(JoinError::id, |(id, _)| *id);
         let name = self.names.remove(&id).unwrap_or("a service");
         match ended {
@@ -98,7 +98,7 @@ impl Services {
         while self.names.values().any(|running| *running == name) {
             match timeout_at(until, self.running.join_next_with_id()).await {
                 Ok(Some(ended)) => {
-                    let what = self.note(ended);
+                    let what = self.remove_ended(ended);
                     debug!(what, "while stopping");
                 }
                 Ok(None) => break,

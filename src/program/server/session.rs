@@ -235,12 +235,12 @@ impl Session {
                     // make it wait for most of a long interval, and a timeout would cause a second renewal.
                     let is_quiet = self.handle.read(tick::write_interval) > tick::EVERY;
                     let spare = (self.keeper.left() + tick::LEAD * 2).saturating_sub(self.needed());
-                    let patience = if is_quiet { spare } else { TIMEOUT };
+                    let wait_limit = if is_quiet { spare } else { TIMEOUT };
                     renewal = Some(Box::pin(async move {
                         let sent = self.keeper.now();
                         let command = Command::RenewSession { peer, epoch: session, wall: (self.wall)() };
                         if may_wait {
-                            (sent, self.handle.submit_unhurried(patience, Actor::Peer(peer), command).await)
+                            (sent, self.handle.submit_unhurried(wait_limit, Actor::Peer(peer), command).await)
                         } else {
                             (sent, self.submit(TIMEOUT, command).await)
                         }

@@ -32,18 +32,18 @@ use super::systemd;
 /// The grace period of a peer that has failed.
 const FAILED_GRACE: Duration = Duration::from_secs(3);
 /// The part of the grace period that is reserved for ending attempts and for the steps after that.
-const REST: Duration = Duration::from_secs(10);
+const RESERVE: Duration = Duration::from_secs(10);
 /// The minimum reserved time if the grace period is short. A script needs seconds to end, and its task is lost if its end is not
 /// reported.
-const REST_MIN: Duration = Duration::from_secs(6);
-/// The part of [`REST`] that is reserved for the steps after the attempts.
+const RESERVE_MIN: Duration = Duration::from_secs(6);
+/// The part of [`RESERVE`] that is reserved for the steps after the attempts.
 const LAST_STEPS: Duration = Duration::from_secs(4);
 /// The time limit for each of the short steps.
 const STEP: Duration = Duration::from_secs(4);
 /// How long most voters must be unreachable before they count as gone. This is longer than it takes to reconnect to
 /// a live peer.
 const ALONE_AFTER: Duration = Duration::from_millis(600);
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// How long running requests may take if most voters are gone.
 const ALONE_STEP: Duration = Duration::from_millis(300);
 
@@ -70,7 +70,7 @@ impl Running {
         stops.drain.cancel();
         let is_alone = tokio::select! {
             biased;
-            () = in_order(&handle, &mut services, &stops, &limits, has_failed) => false,
+            () = hand_over_work(&handle, &mut services, &stops, &limits, has_failed) => false,
             () = majority_lost(&handle), if !has_failed => true,
         };
         if is_alone {
@@ -102,8 +102,8 @@ impl Limits {
     }
 
     /// The time that is reserved for ending attempts and for the steps after that.
-    fn rest(&self) -> Duration {
-        (self.grace / 2).clamp(REST_MIN, REST)
+    fn reserve(&self) -> Duration {
+        (self.grace / 2).clamp(RESERVE_MIN, RESERVE)
     }
 
     fn step(&self) -> Duration {
@@ -112,7 +112,7 @@ impl Limits {
 }
 
 /// Steps 2 to 6.
-async fn in_order(
+async fn hand_over_work(
     handle: &Handle,
     services: &mut Services,
     stops: &Stops,
@@ -129,14 +129,14 @@ async fn in_order(
     services.ended("api", limits.step()).await;
     services.ended("collectors", limits.step()).await;
 
-    let for_attempts = limits.left().saturating_sub(limits.rest());
+    let for_attempts = limits.left().saturating_sub(limits.reserve());
     announce_wait(&running_tasks(handle), for_attempts);
     // Commands get this time, too, because a handover loses their result and some of their output.
     if !services.ended("executors", for_attempts).await {
         stops.attempts.cancel();
         let only_commands = async {
             while running_tasks(handle).iter().any(|task| !task.is_resumable) {
-                sleep(LOOK_EVERY).await;
+                sleep(POLL_INTERVAL).await;
             }
         };
         let for_the_last = LAST_STEPS.min(limits.grace / 4);
@@ -203,7 +203,7 @@ async fn majority_lost(handle: &Handle) {
         } else if since.get_or_insert_with(Instant::now).elapsed() >= ALONE_AFTER {
             return;
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::PeerId;
 
-use super::record::{Cause, Incident, KEPT_MS, Record, What};
+use super::record::{Cause, Incident, IncidentKind, KEPT_MS, Record};
 
 /// This many unplanned elections cause a warning. A single delay can cause two.
 const ELECTIONS_WARNED: usize = 3;
@@ -36,7 +36,7 @@ const SETTLING_MS: i64 = 5000;
 
 /// What is known about a member of the control plane.
 #[derive(Debug, Default)]
-pub(super) struct Known {
+pub(super) struct PeerHistory {
     pub name: String,
     /// Its newest record. Older versions have none.
     pub record: Option<Record>,
@@ -48,7 +48,7 @@ pub(super) struct Known {
     pub sessions_opened: Vec<i64>,
 }
 
-pub(super) type Peers = BTreeMap<PeerId, Known>;
+pub(super) type Peers = BTreeMap<PeerId, PeerHistory>;
 
 #[derive(Debug, Default)]
 pub(super) struct Verdict {
@@ -58,12 +58,12 @@ pub(super) struct Verdict {
     pub sessions_lost: usize,
     pub last: Option<i64>,
     /// The likely causes. The one that explains the most disturbances comes first, and `Unknown` comes last.
-    pub causes: Vec<(Cause, Blame)>,
+    pub causes: Vec<(Cause, CauseSummary)>,
 }
 
 /// The evidence for one cause.
 #[derive(PartialEq, Eq, Debug, Default)]
-pub(super) struct Blame {
+pub(super) struct CauseSummary {
     pub peers: BTreeSet<PeerId>,
     pub explains: usize,
     /// The worst measurement.
@@ -88,16 +88,16 @@ struct Disturbance {
 
 pub(super) fn judge(peers: &Peers, now: i64) -> Verdict {
     let all = disturbances(peers, now);
-    let mut causes: BTreeMap<Cause, Blame> = BTreeMap::new();
+    let mut causes: BTreeMap<Cause, CauseSummary> = BTreeMap::new();
     for disturbance in &all {
         let (cause, peer, ms) = explain(peers, disturbance);
-        let blame = causes.entry(cause).or_default();
-        blame.peers.insert(peer);
-        blame.explains += 1;
-        blame.ms = blame.ms.max(ms);
+        let summary = causes.entry(cause).or_default();
+        summary.peers.insert(peer);
+        summary.explains += 1;
+        summary.ms = summary.ms.max(ms);
     }
     let mut causes: Vec<_> = causes.into_iter().collect();
-    causes.sort_by_key(|(cause, blame)| (*cause == Cause::Unknown, std::cmp::Reverse(blame.explains)));
+    causes.sort_by_key(|(cause, summary)| (*cause == Cause::Unknown, std::cmp::Reverse(summary.explains)));
     let count = |kind| all.iter().filter(|one| one.kind == kind).count();
     let last = all.iter().map(|one| one.to).max();
     let repeats = count(Kind::Election) >= ELECTIONS_WARNED || outages(&all) >= OUTAGES_WARNED;
@@ -112,7 +112,7 @@ pub(super) fn judge(peers: &Peers, now: i64) -> Verdict {
     }
 }
 
-impl Known {
+impl PeerHistory {
     fn incidents(&self) -> impl Iterator<Item = &Incident> {
         self.record.iter().flat_map(|record| &record.incidents)
     }
@@ -121,7 +121,7 @@ impl Known {
     fn symptoms(&self, from: i64, to: i64) -> impl Iterator<Item = (Cause, &Incident, i64)> {
         let within = self.incidents().filter(move |incident| incident.to >= from && incident.from <= to);
         within.filter_map(|incident| match incident.what {
-            What::Symptom { cause, ms } => Some((cause, incident, ms)),
+            IncidentKind::Symptom { cause, ms } => Some((cause, incident, ms)),
             _ => None,
         })
     }
@@ -166,19 +166,19 @@ fn disturbances(peers: &Peers, now: i64) -> Vec<Disturbance> {
         }
         for &Incident { from, to, what } in known.incidents() {
             match what {
-                What::LeaseExpired => {
+                IncidentKind::LeaseExpired => {
                     all.push(Disturbance { kind: Kind::LeaseExpired, peer: *peer, from, to })
                 }
                 // The election counts as planned if any peer says so, because a peer that was away has not heard of the handover.
-                What::Election { term, is_planned: true, .. } => {
+                IncidentKind::Election { term, is_planned: true, .. } => {
                     planned.insert(term);
                 }
-                What::Election { term, former, .. } => {
+                IncidentKind::Election { term, former, .. } => {
                     if elections.get(&term).is_none_or(|first| from < first.from) {
                         elections.insert(term, Disturbance { kind: Kind::Election, peer: former, from, to });
                     }
                 }
-                What::Symptom { .. } | What::Started | What::Unknown => {}
+                IncidentKind::Symptom { .. } | IncidentKind::Started | IncidentKind::Unknown => {}
             }
         }
     }

@@ -12,23 +12,28 @@ impl Plane {
             let record = Some(Record { since: 0, until: NOW, incidents: Vec::new() });
             (
                 PeerId(id),
-                Known { name: format!("p{id}"), record, sessions_opened: vec![500], ..Known::default() },
+                PeerHistory {
+                    name: format!("p{id}"),
+                    record,
+                    sessions_opened: vec![500],
+                    ..PeerHistory::default()
+                },
             )
         };
         Plane([1, 2, 3].map(known).into())
     }
 
-    fn peer(&mut self, id: u64) -> &mut Known {
+    fn peer(&mut self, id: u64) -> &mut PeerHistory {
         self.0.get_mut(&PeerId(id)).unwrap()
     }
 
-    fn note(&mut self, id: u64, from: i64, to: i64, what: What) {
+    fn note(&mut self, id: u64, from: i64, to: i64, what: IncidentKind) {
         self.peer(id).record.as_mut().unwrap().incidents.push(Incident { from, to, what });
     }
 
     fn pause(&mut self, id: u64, at: i64, ms: i64) {
-        self.note(id, at, at + ms, What::Symptom { cause: Cause::Paused, ms });
-        self.note(id, at + 1600, at + ms + 200, What::LeaseExpired);
+        self.note(id, at, at + ms, IncidentKind::Symptom { cause: Cause::Paused, ms });
+        self.note(id, at + 1600, at + ms + 200, IncidentKind::LeaseExpired);
     }
 
     /// All peers see an election.
@@ -38,7 +43,7 @@ impl Plane {
                 id,
                 at,
                 at,
-                What::Election { term: at.unsigned_abs(), former: PeerId(former), is_planned },
+                IncidentKind::Election { term: at.unsigned_abs(), former: PeerId(former), is_planned },
             );
         }
     }
@@ -81,7 +86,7 @@ fn handovers_do_not_count_even_if_a_peer_has_missed_them() {
             3,
             at,
             at,
-            What::Election { term: at.unsigned_abs(), former: PeerId(1), is_planned: false },
+            IncidentKind::Election { term: at.unsigned_abs(), former: PeerId(1), is_planned: false },
         );
     }
     assert_eq!(judge(&plane.0, NOW).elections, 0);
@@ -92,8 +97,8 @@ fn elections_are_blamed_on_the_former_leader_before_others() {
     let mut plane = Plane::new();
     for at in [10_000, 20_000, 30_000] {
         assert!(!plane.is_unsteady());
-        plane.note(1, at - 900, at + 100, What::Symptom { cause: Cause::Cpu, ms: 400 });
-        plane.note(2, at - 900, at + 100, What::Symptom { cause: Cause::Disk, ms: 600 });
+        plane.note(1, at - 900, at + 100, IncidentKind::Symptom { cause: Cause::Cpu, ms: 400 });
+        plane.note(2, at - 900, at + 100, IncidentKind::Symptom { cause: Cause::Disk, ms: 600 });
         plane.elect(at, 1, false);
     }
     plane.elect(90_000, 3, false);
@@ -107,9 +112,9 @@ fn elections_are_blamed_on_the_former_leader_before_others() {
 fn the_network_is_blamed_only_if_the_others_ran() {
     let cut_off = || {
         let mut plane = Plane::new();
-        plane.note(1, 11_600, 20_000, What::LeaseExpired);
-        plane.note(1, 12_500, 20_000, What::Symptom { cause: Cause::Network, ms: 0 });
-        plane.note(1, 11_000, 12_000, What::Symptom { cause: Cause::Cpu, ms: 200 });
+        plane.note(1, 11_600, 20_000, IncidentKind::LeaseExpired);
+        plane.note(1, 12_500, 20_000, IncidentKind::Symptom { cause: Cause::Network, ms: 0 });
+        plane.note(1, 11_000, 12_000, IncidentKind::Symptom { cause: Cause::Cpu, ms: 200 });
         plane
     };
     assert_eq!(cut_off().causes(), ["network p1"]);

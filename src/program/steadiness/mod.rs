@@ -23,7 +23,7 @@ use rscaler_types::{PeerQuestion, Steadiness, Subject, Time};
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use self::judge::{Known, Peers};
+use self::judge::{PeerHistory, Peers};
 use self::record::{Cause, KEPT_MS, Record, millis, now_ms};
 use rscaler_handle::wall_clock;
 use rscaler_metrics::Metrics;
@@ -43,12 +43,12 @@ pub(crate) struct Observer {
     syncs: Option<SyncTimes>,
     record: Mutex<Record>,
     /// Locked while the others are asked, so that many callers cause one round of questions.
-    gathered: tokio::sync::Mutex<Gathered>,
+    gathered: tokio::sync::Mutex<GatheredRecords>,
     verdict: Mutex<Steadiness>,
 }
 
 #[derive(Default)]
-struct Gathered {
+struct GatheredRecords {
     at: Option<i64>,
     peers: Peers,
     /// The newest lost session that the metrics have counted.
@@ -112,20 +112,23 @@ impl Observer {
         let members: Vec<(PeerId, String, bool)> = self.handle.read(|state| {
             let mut members = Vec::new();
             for (id, peer) in state.peers() {
-                let is_excused = peer.feature_level < level::STEADINESS && state.session(id).is_some();
-                members.push((id, peer.name.clone(), is_excused));
+                let keeps_no_record = peer.feature_level < level::STEADINESS && state.session(id).is_some();
+                members.push((id, peer.name.clone(), keeps_no_record));
             }
             members
         });
         let answers = join_all(members.iter().map(|(id, ..)| self.record_of(*id))).await;
         let mut before = std::mem::take(peers);
-        for ((id, name, is_excused), mut record) in members.into_iter().zip(answers) {
+        for ((id, name, keeps_no_record), mut record) in members.into_iter().zip(answers) {
             let earlier = before.remove(&id).and_then(|known| known.record);
             if let (Some(record), Some(earlier)) = (&mut record, &earlier) {
                 record.continue_from(earlier);
             }
-            let is_silent = record.is_none() && !is_excused;
-            peers.insert(id, Known { name, record: record.or(earlier), is_silent, ..Known::default() });
+            let is_silent = record.is_none() && !keeps_no_record;
+            peers.insert(
+                id,
+                PeerHistory { name, record: record.or(earlier), is_silent, ..PeerHistory::default() },
+            );
         }
     }
 
@@ -143,7 +146,7 @@ impl Observer {
         (received - sent <= millis(ANSWER_TIMEOUT) * 2).then_some(record)
     }
 
-    fn read_sessions(&self, gathered: &mut Gathered) {
+    fn read_sessions(&self, gathered: &mut GatheredRecords) {
         let now = now_ms();
         let started = self.record.lock().since;
         let has_leader = self.handle.leadership().borrow().leader.is_some();

@@ -55,7 +55,7 @@ pub(super) enum Cause {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "type")]
-pub(super) enum What {
+pub(super) enum IncidentKind {
     /// `term` got a leader. It is planned if the `former` leader had handed over.
     Election { term: u64, former: PeerId, is_planned: bool },
     /// This peer had no valid lease.
@@ -73,7 +73,7 @@ pub(super) enum What {
 pub(super) struct Incident {
     pub from: i64,
     pub to: i64,
-    pub what: What,
+    pub what: IncidentKind,
 }
 
 /// The incidents of one peer, the oldest first. All times are those of [`now_ms`].
@@ -96,10 +96,11 @@ impl Record {
         let mut touched = self.incidents.iter_mut().rev().take(16).filter(|old| old.to >= new.from);
         let is_merged = touched.any(|old| {
             match (&mut old.what, new.what) {
-                (What::LeaseExpired, What::LeaseExpired) => {}
-                (What::Symptom { cause, ms }, What::Symptom { cause: new_cause, ms: new_ms })
-                    if *cause == new_cause && new.to - old.from <= MERGED_MS_MAX =>
-                {
+                (IncidentKind::LeaseExpired, IncidentKind::LeaseExpired) => {}
+                (
+                    IncidentKind::Symptom { cause, ms },
+                    IncidentKind::Symptom { cause: new_cause, ms: new_ms },
+                ) if *cause == new_cause && new.to - old.from <= MERGED_MS_MAX => {
                     *ms = new_ms.max(*ms);
                 }
                 _ => return false,
@@ -124,7 +125,7 @@ impl Record {
 
     /// When the processes of this peer began, as far as that is known.
     pub(super) fn starts(&self) -> impl Iterator<Item = i64> {
-        let earlier = self.incidents.iter().filter(|incident| incident.what == What::Started);
+        let earlier = self.incidents.iter().filter(|incident| incident.what == IncidentKind::Started);
         earlier.map(|incident| incident.from).chain([self.since])
     }
 
@@ -133,7 +134,7 @@ impl Record {
         let mut forgotten: Vec<Incident> =
             earlier.incidents.iter().filter(|incident| incident.to < self.since).copied().collect();
         if self.since - earlier.since > SAME_START_MS {
-            forgotten.push(Incident { from: earlier.since, to: earlier.since, what: What::Started });
+            forgotten.push(Incident { from: earlier.since, to: earlier.since, what: IncidentKind::Started });
         }
         self.incidents.splice(..0, forgotten);
         self.trim(self.until);
@@ -151,22 +152,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_goes_on_is_one_incident_and_the_record_is_bounded() {
+    fn a_continuing_incident_is_merged_and_the_record_is_bounded() {
         let mut record = Record::new(0);
         for (from, ms) in [(0, 200), (1000, 700), (2000, 300)] {
-            record.add(Incident { from, to: from + 1000, what: What::Symptom { cause: Cause::Cpu, ms } });
-            record.add(Incident { from, to: from + 1000, what: What::LeaseExpired });
+            record.add(Incident {
+                from,
+                to: from + 1000,
+                what: IncidentKind::Symptom { cause: Cause::Cpu, ms },
+            });
+            record.add(Incident { from, to: from + 1000, what: IncidentKind::LeaseExpired });
         }
         let whole = |what| Incident { from: 0, to: 3000, what };
         assert_eq!(
             record.incidents,
-            [What::Symptom { cause: Cause::Cpu, ms: 700 }, What::LeaseExpired].map(whole)
+            [IncidentKind::Symptom { cause: Cause::Cpu, ms: 700 }, IncidentKind::LeaseExpired].map(whole)
         );
         for at in 4000..7000 {
-            record.add(Incident { from: at, to: at, what: What::LeaseExpired });
+            record.add(Incident { from: at, to: at, what: IncidentKind::LeaseExpired });
         }
         assert_eq!((record.incidents.len(), record.incidents[0].from), (INCIDENTS_MAX, 5000));
-        record.add(Incident { from: 2 * KEPT_MS, to: 2 * KEPT_MS, what: What::LeaseExpired });
+        record.add(Incident { from: 2 * KEPT_MS, to: 2 * KEPT_MS, what: IncidentKind::LeaseExpired });
         assert_eq!(record.incidents.len(), 1);
     }
 
@@ -180,8 +185,11 @@ mod tests {
         let mut restarted = Record::new(20_000);
         restarted.continue_from(&earlier);
         let kept: Vec<_> = restarted.incidents.iter().map(|one| (one.from, one.what)).collect();
-        let symptom = What::Symptom { cause: Cause::Unknown, ms: 100 };
-        assert_eq!(kept, [(10_200, symptom), (10_400, What::Unknown), (10_100, What::Started)]);
+        let symptom = IncidentKind::Symptom { cause: Cause::Unknown, ms: 100 };
+        assert_eq!(
+            kept,
+            [(10_200, symptom), (10_400, IncidentKind::Unknown), (10_100, IncidentKind::Started)]
+        );
         let mut again = Record::new(20_030);
         again.continue_from(&restarted);
         assert_eq!(again.incidents, restarted.incidents);

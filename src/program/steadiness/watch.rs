@@ -12,7 +12,7 @@ use tracing::warn;
 
 use super::Observer;
 use super::kernel::{Kernel, Waits};
-use super::record::{Cause, Incident, What, millis, now_ms};
+use super::record::{Cause, Incident, IncidentKind, millis, now_ms};
 use rscaler_lease::Lease;
 
 /// How often the loop wakes up. This is shorter than the shortest delay that can cause an election.
@@ -29,8 +29,8 @@ impl Observer {
     /// consensus is, too. After `stopping`, the end of the lease is no incident.
     pub(crate) async fn watch(&self, lease: Lease, stopping: CancellationToken) {
         let mut meter = Meter::new(now_ms());
-        let mut leaders = Leaders::default();
-        let mut leases = Leases::default();
+        let mut leaders = LeaderTracker::default();
+        let mut leases = LeaseTracker::default();
         let mut before = now_ms();
         loop {
             sleep(PULSE).await;
@@ -41,18 +41,22 @@ impl Observer {
                 let had_expired = leases.is_expired;
                 let from = leases.expired_since(before, now, lease.session().is_some());
                 self.metrics.leases_expired.inc_by(u64::from(from.is_some() && !had_expired));
-                incidents.extend(from.map(|from| Incident { from, to: now, what: What::LeaseExpired }));
+                incidents.extend(from.map(|from| Incident {
+                    from,
+                    to: now,
+                    what: IncidentKind::LeaseExpired,
+                }));
             }
             let leadership = *self.handle.leadership().borrow();
-            let election = leaders.look(leadership, self.handle.handed_over_term());
+            let election = leaders.observe(leadership, self.handle.handed_over_term());
             // Ignore elections and unreachable peers until this peer has had a lease, because both are normal during a start.
             if leases.has_begun {
-                if let Some(What::Election { is_planned: false, .. }) = election {
+                if let Some(IncidentKind::Election { is_planned: false, .. }) = election {
                     self.metrics.elections.inc();
                 }
                 incidents.extend(election.map(|what| Incident { from: now, to: now, what }));
                 if !self.handle.can_decide() || leaders.is_leader_missed(leadership) {
-                    let what = What::Symptom { cause: Cause::Network, ms: 0 };
+                    let what = IncidentKind::Symptom { cause: Cause::Network, ms: 0 };
                     incidents.push(Incident { from: before, to: now, what });
                 }
             }
@@ -86,7 +90,9 @@ impl Observer {
         }
         let symptoms =
             [(cause, lost), (Cause::Disk, disk)].into_iter().filter(|(_, ms)| *ms >= SYMPTOM_MS_MIN);
-        symptoms.map(|(cause, ms)| Incident { from, to: now, what: What::Symptom { cause, ms } }).collect()
+        symptoms
+            .map(|(cause, ms)| Incident { from, to: now, what: IncidentKind::Symptom { cause, ms } })
+            .collect()
     }
 }
 
@@ -120,12 +126,12 @@ fn cause_of_delay(late: i64, waits: Waits) -> Cause {
 
 /// Follows the lease.
 #[derive(Default)]
-struct Leases {
+struct LeaseTracker {
     has_begun: bool,
     is_expired: bool,
 }
 
-impl Leases {
+impl LeaseTracker {
     /// If there was no lease at some time between the previous check and this one, returns when that time began.
     fn expired_since(&mut self, before: i64, now: i64, is_held: bool) -> Option<i64> {
         let usable = millis(rscaler_lease::usable(SESSION_TTL));
@@ -143,16 +149,16 @@ impl Leases {
 
 /// Follows the leader.
 #[derive(Default)]
-struct Leaders {
+struct LeaderTracker {
     /// The last term that had a leader, and that leader.
     last: Option<(u64, PeerId)>,
 }
 
-impl Leaders {
+impl LeaderTracker {
     /// The election since the previous look, if there was one.
-    fn look(&mut self, now: Leadership, handed_over_term: u64) -> Option<What> {
+    fn observe(&mut self, now: Leadership, handed_over_term: u64) -> Option<IncidentKind> {
         let (term, former) = self.last.replace((now.term, now.leader?))?;
-        (now.term > term).then_some(What::Election {
+        (now.term > term).then_some(IncidentKind::Election {
             term: now.term,
             former,
             is_planned: handed_over_term >= term,
@@ -185,28 +191,28 @@ mod tests {
 
     #[test]
     fn a_lease_expires_only_after_it_was_held_and_also_unseen_in_a_pause() {
-        let mut leases = Leases::default();
-        let looks =
+        let mut leases = LeaseTracker::default();
+        let checks =
             [(0, 100, false), (100, 200, true), (200, 300, false), (300, 400, true), (400, 500, true)];
-        let seen = looks.map(|(before, now, is_held)| leases.expired_since(before, now, is_held));
+        let seen = checks.map(|(before, now, is_held)| leases.expired_since(before, now, is_held));
         assert_eq!(seen, [None, None, Some(300), Some(300), None]);
         assert_eq!(leases.expired_since(500, 9000, true), Some(2100));
     }
 
     #[test]
     fn an_election_is_planned_if_the_former_leader_handed_over() {
-        let mut leaders = Leaders::default();
-        let mut look = |term, leader: Option<u64>, handed_over| {
-            leaders.look(Leadership { local: PeerId(1), leader: leader.map(PeerId), term }, handed_over)
+        let mut leaders = LeaderTracker::default();
+        let mut observe = |term, leader: Option<u64>, handed_over| {
+            leaders.observe(Leadership { local: PeerId(1), leader: leader.map(PeerId), term }, handed_over)
         };
-        assert_eq!([look(3, Some(1), 0), look(3, Some(1), 0), look(4, None, 3)], [None; 3]);
+        assert_eq!([observe(3, Some(1), 0), observe(3, Some(1), 0), observe(4, None, 3)], [None; 3]);
         assert_eq!(
-            look(5, Some(2), 3),
-            Some(What::Election { term: 5, former: PeerId(1), is_planned: true })
+            observe(5, Some(2), 3),
+            Some(IncidentKind::Election { term: 5, former: PeerId(1), is_planned: true })
         );
         assert_eq!(
-            look(6, Some(3), 3),
-            Some(What::Election { term: 6, former: PeerId(2), is_planned: false })
+            observe(6, Some(3), 3),
+            Some(IncidentKind::Election { term: 6, former: PeerId(2), is_planned: false })
         );
     }
 }

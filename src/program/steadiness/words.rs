@@ -2,7 +2,7 @@
 
 use rscaler_types::{LikelyCause, Steadiness};
 
-use super::judge::{Blame, Peers, Verdict};
+use super::judge::{CauseSummary, Peers, Verdict};
 use super::record::Cause;
 
 impl Cause {
@@ -102,18 +102,19 @@ pub(super) fn describe(verdict: &Verdict, peers: &Peers) -> Steadiness {
         sessions_lost: saturating_u32(verdict.sessions_lost),
         message: format!("{counted} in the last hour"),
         last: None,
-        causes: verdict.causes.iter().map(|(cause, blame)| likely_cause(*cause, blame, peers)).collect(),
+        causes: verdict.causes.iter().map(|(cause, summary)| likely_cause(*cause, summary, peers)).collect(),
         unanswered: peers.values().filter(|known| known.is_silent).map(|known| known.name.clone()).collect(),
     }
 }
 
-fn likely_cause(cause: Cause, blame: &Blame, peers: &Peers) -> LikelyCause {
-    let names: Vec<String> = blame.peers.iter().filter_map(|id| Some(peers.get(id)?.name.clone())).collect();
+fn likely_cause(cause: Cause, summary: &CauseSummary, peers: &Peers) -> LikelyCause {
+    let names: Vec<String> =
+        summary.peers.iter().filter_map(|id| Some(peers.get(id)?.name.clone())).collect();
     LikelyCause {
         cause: cause.name().to_string(),
-        message: cause.message(&names, blame.ms),
+        message: cause.message(&names, summary.ms),
         peers: names,
-        explains: saturating_u32(blame.explains),
+        explains: saturating_u32(summary.explains),
         advice: cause.advice().to_string(),
     }
 }

@@ -16,7 +16,7 @@ use rscaler_types::lowercase_without_accents;
 
 use super::renames::{self, Step};
 use super::sizes::Sizes;
-use super::{frozen, jvms_of, singly};
+use super::{frozen, jvms_of, one_group_each};
 
 /// With this value of the label, a person hands a node over to the inventory.
 const HANDED_OVER: &str = "true";
@@ -154,7 +154,7 @@ pub(super) fn compare(
     before: &FollowReport,
 ) -> Plan {
     let comparison = Comparison { fleet, inventory, answer, before };
-    let Sorted { listed, missing, had, others } = comparison.sort();
+    let ClassifiedNodes { listed, missing, had, others } = comparison.classify();
     let mut notes = Notes::default();
     let mut taken = BTreeSet::new();
     let mut created = Vec::new();
@@ -162,13 +162,13 @@ pub(super) fn compare(
     let vacated = comparison.vacated(&listed, &missing);
     let (renamed, missing) = comparison.split_renamed(missing, &listed);
     let mut launched = BTreeSet::new();
-    let mut twins = Vec::new();
+    let mut duplicates = Vec::new();
     for (key, host) in &answer.hosts {
         let member = listed.get(key.as_str());
         if comparison.is_launched(key, host, member, &others) {
             notes.leave_out(key, "it is, or was, a machine that scaling has launched");
             launched.insert(key.clone());
-            twins.extend(member.copied());
+            duplicates.extend(member.copied());
         } else if let Some(member) = member {
             updated.extend(comparison.update(*member, key, host));
         } else if let Some(why) = comparison.obstacle(key, host, &others) {
@@ -186,8 +186,8 @@ pub(super) fn compare(
     }
     let sizes = Sizes::new(before, had, fleet.now);
     let left = had - missing.len() - renamed.len() + created.len();
-    let doubt = comparison.doubt(had, missing.len(), left, &sizes);
-    if doubt.is_some() {
+    let why_suspect = comparison.why_suspect(had, missing.len(), left, &sizes);
+    if why_suspect.is_some() {
         launched.extend(before.launched.iter().cloned());
     }
     let mut remarks = notes.left_out_briefly();
@@ -200,12 +200,12 @@ pub(super) fn compare(
         launched: launched.into_iter().take(LAUNCHED_MAX).collect(),
         ..FollowReport::default()
     };
-    if doubt.is_none() {
+    if why_suspect.is_none() {
         let changes = renamed.values().map(deletion).chain(created).chain(updated);
         let mut others = renames::groups(changes.map(|change| comparison.step(change)).collect());
         others.retain(|group| !fleet.postpones(group));
         report.earlier_sizes = sizes.after_answer(left);
-        return Plan { deletions: missing.iter().chain(&twins).map(deletion).collect(), others, report };
+        return Plan { deletions: missing.iter().chain(&duplicates).map(deletion).collect(), others, report };
     }
     // An answer that was cut may lack the addresses of the hosts that it still lists. One with only new hosts may be another fleet's.
     if missing.len() == had {
@@ -216,10 +216,10 @@ pub(super) fn compare(
         .retain(|change| comparison.address_after(change).is_none_or(|address| !vacated.contains(&address)));
     let names: BTreeSet<&Name> = missing.iter().map(|member| member.name).collect();
     report.missing = names.into_iter().take(MISSING_MAX).cloned().collect();
-    report.doubt = doubt;
-    report.earlier_sizes = sizes.after_doubt();
+    report.doubt = why_suspect;
+    report.earlier_sizes = sizes.after_suspect_answer();
     report.ssh_profile.clone_from(&before.ssh_profile);
-    Plan { deletions: Vec::new(), others: singly(created), report }
+    Plan { deletions: Vec::new(), others: one_group_each(created), report }
 }
 
 fn deletion(member: &Member<'_>) -> Change {
@@ -239,7 +239,7 @@ struct Comparison<'a> {
 
 /// All nodes, by what they are to the inventory.
 #[derive(Default)]
-struct Sorted<'a> {
+struct ClassifiedNodes<'a> {
     /// Its nodes that the answer has, by their names there.
     listed: BTreeMap<&'a str, Member<'a>>,
     /// Its nodes that the answer lacks.
@@ -251,7 +251,7 @@ struct Sorted<'a> {
 }
 
 impl<'a> Comparison<'a> {
-    fn sort(&self) -> Sorted<'a> {
+    fn classify(&self) -> ClassifiedNodes<'a> {
         let fleet = self.fleet;
         let answer = self.answer;
         let nodes = fleet.nodes.iter();
@@ -260,7 +260,7 @@ impl<'a> Comparison<'a> {
             .collect();
         // A copy of a node's document has its label, too. The older node is the inventory's.
         nodes.sort_by_key(|member| member.object.meta.uid);
-        let mut sorted = Sorted::default();
+        let mut classified = ClassifiedNodes::default();
         let mut keys = BTreeSet::new();
         let mut handed_over = Vec::new();
         for member in nodes {
@@ -270,24 +270,24 @@ impl<'a> Comparison<'a> {
                 Some(key) if key == HANDED_OVER => handed_over.push(member),
                 Some(key) if !keys.contains(&key) => {
                     match answer.hosts.get_key_value(&key) {
-                        Some((key, _)) => _ = sorted.listed.insert(key.as_str(), member),
+                        Some((key, _)) => _ = classified.listed.insert(key.as_str(), member),
                         None if answer.unusable.contains(&key) => {}
-                        None => sorted.missing.push(member),
+                        None => classified.missing.push(member),
                     }
                     keys.insert(key);
                 }
-                _ => _ = sorted.others.insert(self.address_of(member.node), member),
+                _ => _ = classified.others.insert(self.address_of(member.node), member),
             }
         }
-        sorted.had = keys.len() + handed_over.len();
+        classified.had = keys.len() + handed_over.len();
         if !handed_over.is_empty() {
-            self.take_over(handed_over, &mut sorted);
+            self.take_over(handed_over, &mut classified);
         }
-        sorted
+        classified
     }
 
     /// Finds nodes in the answer by their names, or else by their addresses.
-    fn take_over(&self, members: Vec<Member<'a>>, sorted: &mut Sorted<'a>) {
+    fn take_over(&self, members: Vec<Member<'a>>, classified: &mut ClassifiedNodes<'a>) {
         let hosts = &self.answer.hosts;
         let by_name: BTreeMap<Name, &'a str> =
             hosts.keys().map(|key| (node_name(key, 1), key.as_str())).collect();
@@ -296,9 +296,11 @@ impl<'a> Comparison<'a> {
         for member in members {
             let key = by_name.get(member.name).or_else(|| by_address.get(&self.address_of(member.node)));
             match key.copied() {
-                Some(key) if !sorted.listed.contains_key(key) => _ = sorted.listed.insert(key, member),
+                Some(key) if !classified.listed.contains_key(key) => {
+                    _ = classified.listed.insert(key, member)
+                }
                 // An entry that can't be used may have this host's address.
-                None if self.answer.unusable.is_empty() => sorted.missing.push(member),
+                None if self.answer.unusable.is_empty() => classified.missing.push(member),
                 Some(_) | None => {}
             }
         }
@@ -516,7 +518,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// Returns a reason if the answer is too suspect to delete the hosts that are missing from it.
-    fn doubt(&self, had: usize, missing: usize, left: usize, sizes: &Sizes) -> Option<String> {
+    fn why_suspect(&self, had: usize, missing: usize, left: usize, sizes: &Sizes) -> Option<String> {
         if self.answer.hosts.is_empty() {
             let of_group = self.inventory.group.as_ref().map(|group| format!(" in group `{group}`"));
             Some(format!("it lists no host{}", of_group.unwrap_or_default()))

@@ -13,7 +13,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::compare::{Fleet, Plan, compare};
-use super::{Round, failure_report, singly};
+use super::{Round, failure_report, one_group_each};
 use crate::profile::{Runner, ScriptError, ScriptOutput};
 
 /// Without it, `ansible-inventory` only warns of a source that has failed, prints the others, and exits with 0.
@@ -52,7 +52,7 @@ pub(super) async fn follow(
     for remark in &mut report.remarks {
         *remark = reader.secrets.clean_text(remark);
     }
-    report.refused = round.change(&singly(deletions)).await;
+    report.refused = round.change(&one_group_each(deletions)).await;
     report.refused.extend(round.change(&others).await);
     report
 }
@@ -168,8 +168,8 @@ impl Reader<'_> {
 
 /// Extracts the cause of a failure from Ansible's warnings. Ansible tries all its plugins on a source, so the cause comes first and the
 /// last message is from an unrelated plugin.
-fn reason_of_ansible(said: &str) -> Option<String> {
-    let warnings = said.split("[WARNING]:").skip(1).filter_map(|warning| warning.split("\n\n").next());
+fn reason_of_ansible(output: &str) -> Option<String> {
+    let warnings = output.split("[WARNING]:").skip(1).filter_map(|warning| warning.split("\n\n").next());
     let failures = warnings.filter(|warning| warning.contains("Failed to parse"));
     let words: Vec<&str> = failures.flat_map(str::split_whitespace).collect();
     (!words.is_empty()).then(|| words.join(" "))

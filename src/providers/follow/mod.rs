@@ -50,14 +50,14 @@ pub(super) async fn run(handle: &Handle, providers: &Providers) {
 
 async fn read_all(handle: &Handle, providers: &Providers) {
     let start = Instant::now();
-    let mut following: BTreeMap<Name, Following> = BTreeMap::new();
+    let mut schedules: BTreeMap<Name, Schedule> = BTreeMap::new();
     let mut rounds: FuturesUnordered<Abortable<BoxFuture<'_, Name>>> = FuturesUnordered::new();
     let mut ticks = every(TICK);
     loop {
         tokio::select! {
             Some(ended) = rounds.next(), if !rounds.is_empty() => {
-                if let Some(one) = ended.ok().and_then(|name| following.get_mut(&name)) {
-                    one.rest(start);
+                if let Some(schedule) = ended.ok().and_then(|name| schedules.get_mut(&name)) {
+                    schedule.plan_next_round(start);
                 }
                 continue;
             }
@@ -66,21 +66,21 @@ async fn read_all(handle: &Handle, providers: &Providers) {
         let is_leader = handle.leadership().borrow().is_local();
         let wanted = if is_leader { handle.read(followers) } else { BTreeMap::new() };
         // After any edit of a cluster, its inventory is read at once.
-        following.retain(|name, one| wanted.get(name) == Some(&one.object));
+        schedules.retain(|name, schedule| wanted.get(name) == Some(&schedule.object));
         for (name, object) in wanted {
-            following.entry(name).or_insert_with(|| Following::new(object, start));
+            schedules.entry(name).or_insert_with(|| Schedule::new(object, start));
         }
-        let mut due: Vec<_> = following.iter_mut().filter(|(_, one)| one.is_due()).collect();
-        due.sort_by_key(|(_, one)| one.due);
-        for (name, one) in due.into_iter().take(ROUNDS_MAX.saturating_sub(rounds.len())) {
+        let mut due: Vec<_> = schedules.iter_mut().filter(|(_, schedule)| schedule.is_due()).collect();
+        due.sort_by_key(|(_, schedule)| schedule.due);
+        for (name, schedule) in due.into_iter().take(ROUNDS_MAX.saturating_sub(rounds.len())) {
             let name = name.clone();
-            let object = Arc::clone(&one.object);
+            let object = Arc::clone(&schedule.object);
             let round = async move {
                 Round { handle, providers, name: &name, object: &object }.run().await;
                 name
             };
             let (round, abort) = abortable(round.boxed());
-            one.round = Some(abort);
+            schedule.round = Some(abort);
             rounds.push(round);
         }
     }
@@ -93,19 +93,19 @@ fn followers(state: &State) -> BTreeMap<Name, Arc<Object>> {
 }
 
 /// When a cluster is read next. Dropping it ends the reading that is under way.
-struct Following {
+struct Schedule {
     object: Arc<Object>,
     due: Instant,
     round: Option<AbortHandle>,
 }
 
-impl Following {
-    fn new(object: Arc<Object>, start: Instant) -> Following {
-        let mut following = Following { object, due: Instant::now(), round: None };
-        if following.interval().is_none() {
-            following.rest(start);
+impl Schedule {
+    fn new(object: Arc<Object>, start: Instant) -> Schedule {
+        let mut schedule = Schedule { object, due: Instant::now(), round: None };
+        if schedule.interval().is_none() {
+            schedule.plan_next_round(start);
         }
-        following
+        schedule
     }
 
     /// `None` for a tag.
@@ -118,14 +118,14 @@ impl Following {
     }
 
     /// Waits for the next reading. `start` is when the loop has begun.
-    fn rest(&mut self, start: Instant) {
+    fn plan_next_round(&mut self, start: Instant) {
         let into_period = Duration::from_secs(start.elapsed().as_secs() % TAG_PERIOD.as_secs());
         self.due = Instant::now() + self.interval().unwrap_or(TAG_PERIOD - into_period);
         self.round = None;
     }
 }
 
-impl Drop for Following {
+impl Drop for Schedule {
     fn drop(&mut self) {
         self.round.iter().for_each(AbortHandle::abort);
     }
@@ -157,7 +157,7 @@ impl Round<'_> {
         if report != *before
             || self.handle.read(|state| rscaler_state::ownership::ends_wait(state, self.name, &report))
         {
-            self.note(report).await;
+            self.store_report(report).await;
         }
     }
 
@@ -198,7 +198,7 @@ impl Round<'_> {
     }
 
     /// Stores the report of this round. If that fails, the next round produces the report again.
-    async fn note(&self, report: FollowReport) {
+    async fn store_report(&self, report: FollowReport) {
         let cluster = self.name.clone();
         if let Some(error) = report.failure.as_ref().or(report.doubt.as_ref()).or(report.refused.first()) {
             warn!(%cluster, error, "its hosts can't follow");
@@ -227,7 +227,7 @@ fn failure_report(before: &FollowReport, failure: String) -> FollowReport {
     }
 }
 
-fn singly(changes: Vec<Change>) -> Vec<Vec<Change>> {
+fn one_group_each(changes: Vec<Change>) -> Vec<Vec<Change>> {
     changes.into_iter().map(|change| vec![change]).collect()
 }
 

@@ -69,7 +69,7 @@ fn due_hosts(handle: &Handle, last_probes: &mut BTreeMap<Name, Instant>) -> Vec<
 /// Returns the host when the attempt has ended. The host's checks report a failure, and a later probe tries again.
 pub(super) async fn probe(handle: &Handle, providers: &Providers, host: Name) -> Name {
     if handle.read(|state| identity::awaits_key(state, &host)) {
-        let _ = timeout(TIMEOUT, providers.runner().connect_anew(&host)).await;
+        let _ = timeout(TIMEOUT, providers.runner().connect_once(&host)).await;
     }
     host
 }

@@ -21,9 +21,9 @@ impl Sizes {
     pub(super) fn new(before: &FollowReport, present: usize, now: Elapsed) -> Sizes {
         // Keep the earlier sizes while the inventory is suspect or failing, so that a wrong answer is not accepted just because time
         // passes.
-        let is_in_trouble = before.doubt.is_some() || before.failure.is_some();
+        let is_suspect_or_failing = before.doubt.is_some() || before.failure.is_some();
         let mut earlier = before.earlier_sizes.clone();
-        earlier.retain(|(at, _)| is_in_trouble || now.since(*at) < RECENT);
+        earlier.retain(|(at, _)| is_suspect_or_failing || now.since(*at) < RECENT);
         Sizes { earlier, present, now }
     }
 
@@ -33,7 +33,7 @@ impl Sizes {
         is_much_less(left, largest).then_some(largest)
     }
 
-    pub(super) fn after_doubt(self) -> Vec<(Elapsed, u32)> {
+    pub(super) fn after_suspect_answer(self) -> Vec<(Elapsed, u32)> {
         self.earlier
     }
 
@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     /// The size with which each answer conflicts. Each has its minute and its number of hosts; the first has none before it.
-    fn doubts(answers: &[(u64, usize)]) -> Vec<Option<usize>> {
+    fn conflicting_sizes(answers: &[(u64, usize)]) -> Vec<Option<usize>> {
         let mut report = FollowReport::default();
         let mut present = 0;
         let follow = |&(minute, left): &(u64, usize)| {
@@ -69,7 +69,7 @@ mod tests {
             let largest = sizes.far_above(left);
             report.doubt = largest.map(|size| size.to_string());
             report.earlier_sizes =
-                if largest.is_some() { sizes.after_doubt() } else { sizes.after_answer(left) };
+                if largest.is_some() { sizes.after_suspect_answer() } else { sizes.after_answer(left) };
             present = if largest.is_some() { present } else { left };
             largest
         };
@@ -77,9 +77,12 @@ mod tests {
     }
 
     #[test]
-    fn a_size_counts_for_a_quarter_of_an_hour_or_for_as_long_as_it_causes_a_doubt() {
-        assert_eq!(doubts(&[(0, 100), (1, 70), (16, 50), (31, 35)]), [None; 4]);
-        assert_eq!(doubts(&[(0, 100), (1, 70), (15, 50), (99, 50)]), [None, None, Some(100), Some(100)]);
-        assert_eq!(doubts(&[(0, 100), (1, 99), (15, 70), (17, 50)]), [None, None, None, Some(99)]);
+    fn a_size_counts_for_a_quarter_of_an_hour_or_while_it_makes_an_answer_suspect() {
+        assert_eq!(conflicting_sizes(&[(0, 100), (1, 70), (16, 50), (31, 35)]), [None; 4]);
+        assert_eq!(
+            conflicting_sizes(&[(0, 100), (1, 70), (15, 50), (99, 50)]),
+            [None, None, Some(100), Some(100)]
+        );
+        assert_eq!(conflicting_sizes(&[(0, 100), (1, 99), (15, 70), (17, 50)]), [None, None, None, Some(99)]);
     }
 }

@@ -12,9 +12,9 @@ use rscaler_model::{FollowReport, FollowedTag, Kind, Name, Node, Object, Spec};
 use rscaler_state::{State, ownership};
 use rscaler_types::Ec2Instance;
 
-use super::{Round, jvms_of, singly};
+use super::{Round, jvms_of, one_group_each};
 use crate::AccessError;
-use crate::judge::is_lent;
+use crate::judge::is_ephemeral_address;
 use rscaler_cloud::InstanceState;
 
 /// Compares a cluster with the instances that have its tag.
@@ -28,28 +28,28 @@ pub(super) async fn follow(round: &Round<'_>, tag: &FollowedTag) -> Result<Follo
         }
     }
     report.listed = u32::try_from(running.len()).ok();
-    let Compared { mut changes, unseen } =
+    let Compared { mut changes, absent } =
         round.handle.read(|state| compare(state, round.name, tag, &running));
-    let ids: Vec<String> = unseen.iter().map(|unseen| unseen.instance.clone()).collect();
+    let ids: Vec<String> = absent.iter().map(|absent| absent.instance.clone()).collect();
     // If this read fails, the next round repeats it, and the other changes need not wait.
     let warm = round.providers.in_warm_pool(&tag.ec2_profile, &ids).await.unwrap_or_default();
-    let (pooled, unseen): (Vec<_>, Vec<_>) =
-        unseen.into_iter().partition(|unseen| warm.contains(&unseen.instance));
-    changes.extend(pooled.into_iter().map(Unseen::delete));
+    let (pooled, absent): (Vec<_>, Vec<_>) =
+        absent.into_iter().partition(|absent| warm.contains(&absent.instance));
+    changes.extend(pooled.into_iter().map(AbsentNode::delete));
     let states = round.providers.states(&tag.ec2_profile, ids).await;
-    report.missing = unseen
+    report.missing = absent
         .iter()
-        .filter(|host| host.is_in_doubt(states.as_ref().ok()))
+        .filter(|host| host.is_unconfirmed(states.as_ref().ok()))
         .map(|host| host.node.clone())
         .collect();
     if !report.missing.is_empty() {
         report.doubt = Some("EC2 has not shown what has become of them since the backup".to_string());
     }
     match states {
-        Ok(states) => changes.extend(unseen.into_iter().filter_map(|host| host.deletion(&states))),
+        Ok(states) => changes.extend(absent.into_iter().filter_map(|host| host.deletion(&states))),
         Err(why) => report.refused.push(format!("its instances that do not run can't be looked at: {why}")),
     }
-    report.refused.extend(round.change(&singly(changes)).await);
+    report.refused.extend(round.change(&one_group_each(changes)).await);
     Ok(report)
 }
 
@@ -57,11 +57,11 @@ pub(super) async fn follow(round: &Round<'_>, tag: &FollowedTag) -> Result<Follo
 struct Compared {
     /// The nodes to create, and those with a new address or further JVMs.
     changes: Vec<Change>,
-    unseen: Vec<Unseen>,
+    absent: Vec<AbsentNode>,
 }
 
 /// A node of the cluster whose instance is not among those that run with the tag.
-struct Unseen {
+struct AbsentNode {
     node: Name,
     version: u64,
     instance: String,
@@ -71,14 +71,14 @@ struct Unseen {
     is_from_backup: bool,
 }
 
-impl Unseen {
+impl AbsentNode {
     /// EC2 forgets an instance an hour after its end. But it does not know those of other regions and accounts either.
     fn is_forgotten(&self, state: &InstanceState) -> bool {
         *state == InstanceState::Missing || *state == InstanceState::Starting && self.is_from_backup
     }
 
     /// Whether a restored cluster must go on waiting because of it. `states` is `None` if they could not be read.
-    fn is_in_doubt(&self, states: Option<&BTreeMap<String, InstanceState>>) -> bool {
+    fn is_unconfirmed(&self, states: Option<&BTreeMap<String, InstanceState>>) -> bool {
         let Some(states) = states else { return self.is_from_backup };
         let is_forgotten = states.get(&self.instance).is_some_and(|state| self.is_forgotten(state));
         self.is_from_backup && is_forgotten && !self.seems_gone
@@ -161,7 +161,7 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
         let should_answer = is_from_backup || state.checks_of(name).next().is_some();
         // If no instance has the tag, the profile may have the wrong region or credentials.
         let is_silent = !running.is_empty() && should_answer && !state.is_reached(name);
-        compared.unseen.push(Unseen {
+        compared.absent.push(AbsentNode {
             node: name.clone(),
             version: object.meta.version,
             instance: id.to_string(),
@@ -173,7 +173,7 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
 }
 
 fn is_address(text: &str) -> bool {
-    text.parse::<IpAddr>().is_ok() || is_lent(text)
+    text.parse::<IpAddr>().is_ok() || is_ephemeral_address(text)
 }
 
 #[cfg(all(test, feature = "aws", feature = "testing"))]
@@ -189,7 +189,7 @@ mod tests {
     use rscaler_test_support::ec2::{Cloud, values};
 
     #[test]
-    fn a_restored_cluster_deletes_or_doubts_the_hosts_that_ec2_has_forgotten() {
+    fn a_restored_cluster_deletes_or_waits_for_the_hosts_that_ec2_has_forgotten() {
         use rscaler_state::testing::{Driver, step};
 
         let mut driver = Driver::with_peers(1);
@@ -214,7 +214,7 @@ mod tests {
         };
         driver.configure(compare(&driver.state, &name("web"), &tag, &[instance(1)]).changes).unwrap();
         let states = [("i-1".to_string(), InstanceState::Starting)].into();
-        for (is_restored, running, is_doubted, is_deleted) in [
+        for (is_restored, running, is_unconfirmed, is_deleted) in [
             (false, vec![instance(2)], false, false),
             (true, vec![instance(2)], false, true),
             (true, Vec::new(), true, false),
@@ -222,9 +222,9 @@ mod tests {
             if is_restored {
                 driver.change_outside_log(ownership::await_providers);
             }
-            let old = compare(&driver.state, &name("web"), &tag, &running).unseen.remove(0);
-            assert_eq!(old.is_in_doubt(None), is_restored);
-            assert_eq!(old.is_in_doubt(Some(&states)), is_doubted);
+            let old = compare(&driver.state, &name("web"), &tag, &running).absent.remove(0);
+            assert_eq!(old.is_unconfirmed(None), is_restored);
+            assert_eq!(old.is_unconfirmed(Some(&states)), is_unconfirmed);
             assert_eq!(old.deletion(&states).is_some(), is_deleted);
         }
     }
@@ -346,7 +346,7 @@ mod tests {
             let running = [Ec2Instance { instance, hostname, details: String::new(), tags: BTreeMap::new() }];
             let compared = world.handle.read(|state| compare(state, &name("db"), &tag, &running));
             assert_eq!(
-                compared.unseen.into_iter().filter_map(|host| host.deletion(&states)).count(),
+                compared.absent.into_iter().filter_map(|host| host.deletion(&states)).count(),
                 deleted
             );
         }

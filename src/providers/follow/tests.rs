@@ -187,7 +187,7 @@ async fn a_failed_empty_or_much_shorter_answer_deletes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_inventory_that_shrinks_in_quick_steps_is_doubted_until_a_person_accepts_it() {
+async fn an_inventory_that_shrinks_in_quick_steps_is_suspect_until_a_person_accepts_it() {
     let site = Site::start().await;
     site.follow("web[1:9]").await;
     site.follow("web[1:7]").await;

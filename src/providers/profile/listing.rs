@@ -170,7 +170,7 @@ impl Listed {
     }
 
     /// Returns a message if the machine's state is an unknown word. Such a word does not show whether the machine runs.
-    pub(super) fn doubt(&self) -> Option<String> {
+    pub(super) fn unknown_state_message(&self) -> Option<String> {
         let word = self.unknown_state.as_ref()?;
         let is_word = word.len() <= STATE_BYTES_MAX
             && word.chars().all(|c| c.is_alphabetic() || matches!(c, ' ' | '-' | '_'));
@@ -237,10 +237,10 @@ pub(super) fn read(printed: &[u8]) -> Result<Vec<Listed>, ListingError> {
 /// The items of a list, or the objects that follow each other, in JSON or YAML. A tool may print a notice first.
 fn entries(printed: &str) -> Result<Vec<Value>, SyntaxError> {
     let printed = printed.trim_start_matches('\u{feff}');
-    let values = match behind_notice(printed, begins_json) {
+    let values = match skip_notice(printed, begins_json) {
         Some(json) => json_values(&json).or_else(|json_error| yaml_values(&json).map_err(|_| json_error)),
         None => yaml_values(printed).or_else(|error| {
-            behind_notice(printed, |line| line.starts_with('-')).map_or(Err(error), |yaml| yaml_values(&yaml))
+            skip_notice(printed, |line| line.starts_with('-')).map_or(Err(error), |yaml| yaml_values(&yaml))
         }),
     };
     Ok(values?.into_iter().flat_map(items).collect())
@@ -255,7 +255,7 @@ fn begins_json(line: &str) -> bool {
 
 /// The text from the first line that `is_start`. The lines before it are empty, so that errors have the right line numbers.
 /// `None` if they may be a part of the list, whose machines would then seem to be gone.
-fn behind_notice(printed: &str, is_start: impl Fn(&str) -> bool) -> Option<String> {
+fn skip_notice(printed: &str, is_start: impl Fn(&str) -> bool) -> Option<String> {
     let lines: Vec<&str> = printed.split_inclusive('\n').collect();
     let start = lines.iter().take(TEXT_LINES_MAX + 1).position(|line| is_start(line))?;
     (!lines[..start].iter().any(|line| has_id_key(line)))
@@ -438,10 +438,10 @@ mod tests {
             br#"[{"id": 1, "token": "a", "address": "10.0.0.1", "state": "Archived", "status": "deleted"},
             {"id": 2, "token": "b", "state": "hunter2"}, {"id": 3, "token": "c", "state": "off"}]"#;
         let all = read(printed).unwrap();
-        assert!(all[0].doubt().unwrap().contains("machine 1 the unknown state `Archived`"));
+        assert!(all[0].unknown_state_message().unwrap().contains("machine 1 the unknown state `Archived`"));
         assert!(!all[0].is_deleted() && matches!(all[0].state(), InstanceState::Running { .. }));
-        assert!(all[1].doubt().unwrap().contains("machine 2 an unknown state:"));
-        assert_eq!((all[1].state(), all[2].doubt()), (InstanceState::Starting, None));
+        assert!(all[1].unknown_state_message().unwrap().contains("machine 2 an unknown state:"));
+        assert_eq!((all[1].state(), all[2].unknown_state_message()), (InstanceState::Starting, None));
     }
 
     #[test]

@@ -16,7 +16,7 @@ use rscaler_util::encodings::StrayMachine;
 
 use self::listing::Listed;
 pub(crate) use self::listing::is_token;
-use self::runner::{Call, Failure};
+use self::runner::{Call, ScriptFailure};
 pub(crate) use self::runner::{Runner, ScriptError, ScriptOutput};
 use crate::AccessError;
 use rscaler_cloud::survey::{MachineStatus, Survey, Watched};
@@ -25,8 +25,8 @@ use rscaler_cloud::{InstanceState, LaunchResult, Launched, Order, OwnInstance, P
 /// The exit code with which a script says that there is no capacity: `EX_TEMPFAIL`.
 const NO_CAPACITY: i32 = 75;
 /// How many times a new machine is looked for, and the pause in between. A provider may list it only after a while.
-const LOOKS_AFTER_CREATE: u32 = 10;
-const LOOK_PAUSE: Duration = Duration::from_secs(3);
+const LISTS_AFTER_CREATE: u32 = 10;
+const LIST_PAUSE: Duration = Duration::from_secs(3);
 
 struct Profile {
     name: Name,
@@ -55,12 +55,12 @@ impl Profile {
         script: &Value,
         variables: Vec<(&'static str, String)>,
         once: Option<&str>,
-    ) -> Result<Vec<u8>, Failure> {
+    ) -> Result<Vec<u8>, ScriptFailure> {
         let owner = self.runner.owners(&self.name).into_iter().next().unwrap_or_default();
         self.call(Call { field, script, owner: &owner, variables, once }).await
     }
 
-    async fn call(&self, call: Call<'_>) -> Result<Vec<u8>, Failure> {
+    async fn call(&self, call: Call<'_>) -> Result<Vec<u8>, ScriptFailure> {
         self.runner.run((&self.name, &self.profile), call).await
     }
 
@@ -116,8 +116,8 @@ impl Profile {
         let made =
             Ok(LaunchResult::Made(Launched { instance: host.clone(), details: "standby host".to_string() }));
         let Some(start) = start else { return made };
-        let variables = [of_order(order), of_host(host)].concat();
-        self.run("start", start, variables, Some(&order.token)).await.map_or_else(not_made, |_| made)
+        let variables = [order_variables(order), host_variables(host)].concat();
+        self.run("start", start, variables, Some(&order.token)).await.map_or_else(launch_failure, |_| made)
     }
 
     async fn create(&self, order: &Order, create: &Value) -> Result<LaunchResult, ProviderError> {
@@ -139,13 +139,13 @@ impl Profile {
         {
             return Err(ProviderError::Refused(stray_reason(stray)));
         }
-        let mut variables = of_order(order);
+        let mut variables = order_variables(order);
         variables.extend(order.choice.subnet.clone().map(|zone| ("RSCALER_ZONE", zone)));
         variables.extend(order.choice.instance_type.clone().map(|kind| ("RSCALER_TYPE", kind)));
         if let Err(failure) = self.run("create", create, variables, Some(&order.token)).await {
-            return not_made(failure);
+            return launch_failure(failure);
         }
-        for left in (0..LOOKS_AFTER_CREATE).rev() {
+        for left in (0..LISTS_AFTER_CREATE).rev() {
             let all = self.list().await?;
             if let Some(found) = with_token(&all, &order.token) {
                 return Ok(made(order, found));
@@ -163,7 +163,7 @@ impl Profile {
                     return Err(ProviderError::Refused(stray_reason(stray)));
                 }
             }
-            tokio::time::sleep(LOOK_PAUSE).await;
+            tokio::time::sleep(LIST_PAUSE).await;
         }
         Err(ProviderError::Refused(format!(
             "`create` has succeeded, but `list` prints no machine with the token {}",
@@ -187,7 +187,7 @@ impl Profile {
     }
 
     fn surveyed_state(&self, instance: &str, all: &[Listed]) -> Result<MachineStatus, ProviderError> {
-        match doubt_about(instance, all) {
+        match unknown_state_of(instance, all) {
             // This is not `Busy`, because the sweep may take that for the failure of a zone.
             Some(why) => Err(ProviderError::Refused(why)),
             None => Ok(MachineStatus::of(self.state_of(instance, all))),
@@ -259,8 +259,8 @@ fn with_token<'a>(all: &'a [Listed], token: &str) -> Option<&'a Listed> {
 }
 
 /// A machine whose state is an unknown word is treated like one that could not be looked at.
-fn doubt_about(instance: &str, all: &[Listed]) -> Option<String> {
-    all.iter().find(|machine| machine.instance() == instance)?.doubt()
+fn unknown_state_of(instance: &str, all: &[Listed]) -> Option<String> {
+    all.iter().find(|machine| machine.instance() == instance)?.unknown_state_message()
 }
 
 fn stray_reason(stray: &Listed) -> String {
@@ -270,7 +270,7 @@ fn stray_reason(stray: &Listed) -> String {
     )
 }
 
-fn of_order(order: &Order) -> Vec<(&'static str, String)> {
+fn order_variables(order: &Order) -> Vec<(&'static str, String)> {
     vec![
         ("RSCALER_TOKEN", order.token.clone()),
         ("RSCALER_MACHINE", order.node.to_string()),
@@ -278,7 +278,7 @@ fn of_order(order: &Order) -> Vec<(&'static str, String)> {
     ]
 }
 
-fn of_host(host: &str) -> Vec<(&'static str, String)> {
+fn host_variables(host: &str) -> Vec<(&'static str, String)> {
     let (hostname, port) = MachineProfile::address(host);
     [("RSCALER_ADDRESS", hostname.to_string())]
         .into_iter()
@@ -286,7 +286,7 @@ fn of_host(host: &str) -> Vec<(&'static str, String)> {
         .collect()
 }
 
-fn not_made(failure: Failure) -> Result<LaunchResult, ProviderError> {
+fn launch_failure(failure: ScriptFailure) -> Result<LaunchResult, ProviderError> {
     match failure.code {
         Some(NO_CAPACITY) => Ok(LaunchResult::NoCapacity { reason: failure.why }),
         Some(_) => Err(ProviderError::Refused(failure.why)),
@@ -314,7 +314,7 @@ impl Provider for Profile {
         // A login shows whether a new machine with an address runs. Waiting for a known word would end in its deletion.
         let may_run =
             matches!(state, InstanceState::Running { .. }) && !self.deleted.lock().contains(instance);
-        match doubt_about(instance, &all) {
+        match unknown_state_of(instance, &all) {
             Some(why) if !may_run => Err(ProviderError::Busy(why)),
             _ => Ok(state),
         }
@@ -332,7 +332,9 @@ impl Provider for Profile {
     async fn terminate(&self, instance: &str) -> Result<(), ProviderError> {
         let ended = match &self.profile.supply {
             Supply::Pool { stop: None, .. } => Ok(Vec::new()),
-            Supply::Pool { stop: Some(stop), .. } => self.run("stop", stop, of_host(instance), None).await,
+            Supply::Pool { stop: Some(stop), .. } => {
+                self.run("stop", stop, host_variables(instance), None).await
+            }
             Supply::Scripts { delete, .. } => {
                 // Otherwise its id may be that of another machine by now. If the list was wrong, the sweep finds it by its token.
                 match self

@@ -50,16 +50,16 @@ pub(super) struct Call<'a> {
 }
 
 /// Why a script has not succeeded.
-pub(super) struct Failure {
+pub(super) struct ScriptFailure {
     /// The exit code. `None` if it is unknown how far the script got.
     pub(super) code: Option<i32>,
     pub(super) why: String,
 }
 
-impl Failure {
+impl ScriptFailure {
     /// Starts the message with the profile and the field that contain the script.
-    fn new(profile: &Name, field: &str, code: Option<i32>, reason: impl Display) -> Failure {
-        Failure { code, why: format!("`{field}` of machine-profile `{profile}`: {reason}") }
+    fn new(profile: &Name, field: &str, code: Option<i32>, reason: impl Display) -> ScriptFailure {
+        ScriptFailure { code, why: format!("`{field}` of machine-profile `{profile}`: {reason}") }
     }
 }
 
@@ -130,7 +130,7 @@ impl Runner {
     }
 
     /// Opens a new connection to a node, and closes it. Does nothing if this peer must not connect to the node.
-    pub(crate) async fn connect_anew(&self, node: &Name) {
+    pub(crate) async fn connect_once(&self, node: &Name) {
         if self.targets.unsuited(node).is_none()
             && let Ok(endpoint) = self.targets.endpoint(node)
             && let Err(error) = self.pool.dedicated(&endpoint).await
@@ -144,20 +144,20 @@ impl Runner {
         &self,
         (name, profile): (&Name, &MachineProfile),
         call: Call<'_>,
-    ) -> Result<Vec<u8>, Failure> {
+    ) -> Result<Vec<u8>, ScriptFailure> {
         let field = call.field;
         let mut secrets = Secrets::default();
         let request = self.request(profile, call, &mut secrets);
-        let request = request.map_err(|error| Failure::new(name, field, None, error))?;
+        let request = request.map_err(|error| ScriptFailure::new(name, field, None, error))?;
         let output = self.execute(request, profile.node.as_ref(), profile.sudo).await;
         let ScriptOutput { code, stdout, stderr } =
-            output.map_err(|error| Failure::new(name, field, None, error))?;
+            output.map_err(|error| ScriptFailure::new(name, field, None, error))?;
         if code == 0 {
             return Ok(stdout);
         }
         let printed =
             secrets.clean_text(&String::from_utf8_lossy(if stderr.is_empty() { &stdout } else { &stderr }));
-        Err(Failure::new(name, field, Some(code), Runner::reason(code, &printed)))
+        Err(ScriptFailure::new(name, field, Some(code), Runner::reason(code, &printed)))
     }
 
     /// Builds the request for a call. The secrets that it contains are added to `secrets`, so that they can be masked in the output.
@@ -195,9 +195,9 @@ impl Runner {
     }
 
     /// Formats an exit code and the end of the script's output as one line.
-    pub(crate) fn reason(code: i32, said: &str) -> String {
-        let said: Vec<char> = said.split_whitespace().collect::<Vec<_>>().join(" ").chars().collect();
-        let end: String = said[said.len().saturating_sub(REASON_CHARS_MAX)..].iter().collect();
+    pub(crate) fn reason(code: i32, output: &str) -> String {
+        let output: Vec<char> = output.split_whitespace().collect::<Vec<_>>().join(" ").chars().collect();
+        let end: String = output[output.len().saturating_sub(REASON_CHARS_MAX)..].iter().collect();
         if end.is_empty() { format!("exit code {code}") } else { format!("exit code {code}: {end}") }
     }
 

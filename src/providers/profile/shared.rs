@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn those_who_come_during_a_question_share_the_next() {
+    async fn callers_that_arrive_during_a_request_share_the_next_one() {
         let shared = Shared::default();
         let asked = AtomicU32::new(0);
         let profile = Name::first();

@@ -8,7 +8,7 @@ use rscaler_model::{ActionKind, Kind, Machine, MachineSource, MachineStage, Name
 use rscaler_state::{State, ownership};
 
 use super::QueryError;
-use crate::judge::{follows_list, is_lent};
+use crate::judge::{follows_list, is_ephemeral_address};
 
 /// A machine that its provider lists.
 #[derive(Clone)]
@@ -118,7 +118,8 @@ impl Comparer<'_> {
 
     fn has_moved(&self, node: &Name, listed: &str) -> bool {
         let Some(host) = self.state.node(node).filter(|host| host.hostname != listed) else { return false };
-        follows_list(self.state, node, self.source) || is_lent(listed) && is_lent(&host.hostname)
+        follows_list(self.state, node, self.source)
+            || is_ephemeral_address(listed) && is_ephemeral_address(&host.hostname)
     }
 
     /// The sweep deals with new machines that never served or don't run, once they are reclaimed.

@@ -137,7 +137,7 @@ async fn ask_all(handle: &Handle, providers: &Providers, sources: Vec<MachineSou
             let next = handle.read(|state| compare(state, source, &listings));
             let Some(comparison) = next.filter(|comparison| last.as_ref() != Some(comparison)) else { break };
             last = Some(comparison.clone());
-            let completed = in_time(with_details(handle, &providers, source, comparison)).await;
+            let completed = with_timeout(with_details(handle, &providers, source, comparison)).await;
             let comparison = completed.unwrap_or_else(|error| Comparison::Failed(error.to_string()));
             let answer = ProviderAnswer { source: source.clone(), comparison };
             if let Err(error) = handle.submit(Actor::System, Command::NoteProvider(answer)).await {
@@ -148,7 +148,7 @@ async fn ask_all(handle: &Handle, providers: &Providers, sources: Vec<MachineSou
     }
 }
 
-async fn in_time<T>(query: impl Future<Output = Result<T, QueryError>>) -> Result<T, QueryError> {
+async fn with_timeout<T>(query: impl Future<Output = Result<T, QueryError>>) -> Result<T, QueryError> {
     timeout(ANSWER_TIMEOUT, query).await.map_err(|_| QueryError::TimedOut)?
 }
 
@@ -159,7 +159,7 @@ async fn existing(
 ) -> Result<Vec<Existing>, QueryError> {
     let provider = providers.of(source).await?;
     let known = handle.read(|state| known_instances(state, source));
-    in_time(describe_all(&*provider, source, known)).await
+    with_timeout(describe_all(&*provider, source, known)).await
 }
 
 /// The machines of the state, as their provider should list them.

@@ -246,7 +246,7 @@ fn after_a_recovery_unknown_machines_become_hosts_but_are_not_taken() {
 }
 
 #[test]
-fn a_following_cluster_waits_for_a_reading_without_failure_or_doubt() {
+fn a_following_cluster_waits_for_a_reading_that_is_neither_failed_nor_suspect() {
     let mut site = Site::new(scripts());
     let (username, password, token, headers, ca) = Default::default();
     let inventory = FollowedInventory {
@@ -270,12 +270,12 @@ fn a_following_cluster_waits_for_a_reading_without_failure_or_doubt() {
     site.answer(Ok(vec![vm(1, "web-1")]));
     let meta = site.driver.state.object(Kind::Cluster, &name("web")).unwrap().meta.clone();
     let failed = FollowReport { failure: Some("503".to_string()), ..FollowReport::default() };
-    let doubted = FollowReport {
+    let suspect = FollowReport {
         doubt: Some("it shrinks".to_string()),
         missing: [name("old")].into(),
         ..FollowReport::default()
     };
-    for report in [failed.clone(), doubted, FollowReport::default()] {
+    for report in [failed.clone(), suspect, FollowReport::default()] {
         assert_eq!(site.wait(), Some(Wait::Inventory));
         let note = Command::NoteFollow {
             cluster: name("web"),

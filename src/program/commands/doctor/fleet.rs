@@ -100,9 +100,10 @@ async fn check_backups(client: &Client) -> Result<Vec<Finding>, Error> {
         }
         status => status?,
     };
-    let is_told = status.needs_key || status.last.is_none() && !status.problems.is_empty();
+    let has_reported_problem = status.needs_key || status.last.is_none() && !status.problems.is_empty();
     Ok(Vec::from_iter(
-        (!is_told).then(|| Finding::ok("backups", rscaler_cli::plane::status::last_backup(&status))),
+        (!has_reported_problem)
+            .then(|| Finding::ok("backups", rscaler_cli::plane::status::last_backup(&status))),
     ))
 }
 

@@ -27,9 +27,9 @@ pub(super) async fn check(given: Option<&Path>) -> Vec<Finding> {
     }
     let config = match Config::of_file(file) {
         Ok(config) => config,
-        Err(mistakes) => {
+        Err(errors) => {
             let advice = format!("correct {}, and restart the peer", file.display());
-            findings.extend(mistakes.0.iter().map(|mistake| Finding::failed("settings", mistake, &advice)));
+            findings.extend(errors.0.iter().map(|error| Finding::failed("settings", error, &advice)));
             return findings;
         }
     };

@@ -286,9 +286,9 @@ impl Installation {
         };
         let token = admin.as_ref().map(|(token, _)| token.clone());
         contexts::save(&Context { token, ..place.clone() }, admin.is_some() || is_new).await;
-        let Furnished { password, recovery_key } = match &admin {
-            Some((_, client)) => furnish(client).await?,
-            None => Furnished::default(),
+        let InitialSecrets { password, recovery_key } = match &admin {
+            Some((_, client)) => create_initial_objects(client).await?,
+            None => InitialSecrets::default(),
         };
         Ok(Welcome { url, ca: place.ca, password, recovery_key, has_token: admin.is_some() })
     }
@@ -331,8 +331,8 @@ fn write_readable(path: &Path, text: &str) -> io::Result<()> {
 fn parse(text: &str) -> Result<Config, Failure> {
     let mut layers = Layers::default();
     layers.add_yaml(text, SETTINGS_FILE);
-    layers.forget_start();
-    layers.read().map_err(|mistakes| Failure::Usage(mistakes.to_string()))
+    layers.remove_first_start_settings();
+    layers.read().map_err(|errors| Failure::Usage(errors.to_string()))
 }
 
 /// Returns an error while systemd is still starting the unit. After that, returns `Ok` with the result of the start.
@@ -351,12 +351,12 @@ async fn has_started() -> Result<Done, Failure> {
     })
 }
 
-/// Repeats `look` until it succeeds, and says from time to time why it does not.
-async fn wait_for<T>(what: &str, look: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
+/// Repeats `attempt` until it succeeds, and says from time to time why it does not.
+async fn wait_for<T>(what: &str, attempt: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
     let deadline = Instant::now() + READY_TIMEOUT;
     let mut next_report = Instant::now() + PROGRESS_INTERVAL;
     loop {
-        let why = match look().await {
+        let why = match attempt().await {
             Ok(seen) => return Ok(seen),
             Err(failure) => output::printable(&failure.message().unwrap_or_default()),
         };
@@ -397,15 +397,15 @@ async fn as_admin(place: &Context, config: &Config) -> Result<Option<(String, Cl
 
 /// The secrets that were made just now.
 #[derive(Default)]
-struct Furnished {
+struct InitialSecrets {
     password: Option<String>,
     recovery_key: Option<Identity>,
 }
 
 /// Gives a control plane without users a recovery key, a backup plan and its first user.
-async fn furnish(client: &Client) -> Result<Furnished, Failure> {
+async fn create_initial_objects(client: &Client) -> Result<InitialSecrets, Failure> {
     if !client.list::<Value>(Kind::User, None, 1).await?.is_empty() {
-        return Ok(Furnished::default());
+        return Ok(InitialSecrets::default());
     }
     // Create the key before the plan, so that it opens the plan's first backup. A failure is only reported: an existing control plane
     // may have a key already, or peers that are too old for one.
@@ -419,5 +419,5 @@ async fn furnish(client: &Client) -> Result<Furnished, Failure> {
     }
     let password = Alphanumeric.sample_string(&mut rand::rng(), PASSWORD_CHARS);
     client.create(Kind::User, &json!({"name": FIRST_USER, "role": "admin", "password": password})).await?;
-    Ok(Furnished { password: Some(password), recovery_key })
+    Ok(InitialSecrets { password: Some(password), recovery_key })
 }
