@@ -61,7 +61,7 @@ impl Bucket {
         Bucket::with_credentials(bucket, credentials, ca.as_deref())
     }
 
-    /// The bucket of this name, as AWS's variables in the environment say to reach it.
+    /// Opens the bucket `name` with the region, the endpoint and the certificates from AWS's environment variables.
     pub(crate) fn of_environment(name: &str) -> anyhow::Result<Bucket> {
         let bucket = BackupBucket {
             name: name.to_string(),
@@ -195,6 +195,18 @@ impl Bucket {
         self.http.post(action.sign(SIGNED_FOR)).header("content-type", "application/xml").body(action.body())
     }
 
+    fn abort_request(&self, keys: &Credentials, key: &str, id: &str) -> RequestBuilder {
+        self.http.delete(self.bucket.abort_multipart_upload(Some(keys), key, id).sign(SIGNED_FOR))
+    }
+
+    fn get_request(&self, keys: &Credentials, key: &str) -> RequestBuilder {
+        self.http.get(self.bucket.get_object(Some(keys), key).sign(SIGNED_FOR))
+    }
+
+    fn delete_request(&self, keys: &Credentials, key: &str) -> RequestBuilder {
+        self.http.delete(self.bucket.delete_object(Some(keys), key).sign(SIGNED_FOR))
+    }
+
     /// The request for one page of the keys that begin with `start`. `token` comes from the page before.
     fn list_request(&self, keys: &Credentials, start: &str, token: Option<&str>) -> RequestBuilder {
         let mut action = self.bucket.list_objects_v2(Some(keys));
@@ -207,6 +219,26 @@ impl Bucket {
         self.http.get(action.sign(SIGNED_FOR))
     }
 
+    fn part_request(
+        &self,
+        keys: &Credentials,
+        key: &str,
+        id: &str,
+        number: u16,
+        md5: &str,
+    ) -> RequestBuilder {
+        let mut action = self.bucket.upload_part(Some(keys), key, number, id);
+        action.headers_mut().insert("content-md5", md5.to_string());
+        self.http.put(action.sign(SIGNED_FOR)).header("content-md5", md5)
+    }
+
+    /// Begins a multipart upload, and returns its id.
+    async fn begin_upload(&self, key: &str) -> anyhow::Result<String> {
+        let response =
+            self.send(&|keys| self.http.post(self.create_url(keys, key)).header("content-length", 0)).await?;
+        elements(&text(response).await?, "UploadId").pop().context(NOT_S3)
+    }
+
     /// Returns the ETag of the part.
     async fn upload_part(&self, key: &str, id: &str, number: usize, part: Bytes) -> anyhow::Result<String> {
         if number > PARTS_MAX {
@@ -215,12 +247,8 @@ impl Bucket {
         let number = u16::try_from(number)?;
         // A bucket with Object Lock takes no part without this.
         let md5 = base64::engine::general_purpose::STANDARD.encode(md5::compute(&part).0);
-        let put = |keys: &Credentials| {
-            let mut action = self.bucket.upload_part(Some(keys), key, number, id);
-            action.headers_mut().insert("content-md5", md5.clone());
-            self.http.put(action.sign(SIGNED_FOR)).header("content-md5", &md5).body(part.clone())
-        };
-        let response = self.send(&put).await?;
+        let response =
+            self.send(&|keys| self.part_request(keys, key, id, number, &md5).body(part.clone())).await?;
         Ok(response.headers().get("etag").context("the answer has no ETag")?.to_str()?.to_string())
     }
 }
@@ -242,25 +270,17 @@ impl Destination for Bucket {
         pieces: BoxStream<'_, io::Result<Bytes>>,
     ) -> anyhow::Result<Option<String>> {
         let key = &self.key(name);
-        let create =
-            |keys: &Credentials| self.http.post(self.create_url(keys, key)).header("content-length", 0);
-        let created = text(self.send(&create).await?).await?;
-        let id = &elements(&created, "UploadId").pop().context(NOT_S3)?;
+        let id = &self.begin_upload(key).await?;
         let uploaded = self.upload(key, id, pieces).await;
         if uploaded.is_err() {
-            let abort = |keys: &Credentials| {
-                self.http.delete(self.bucket.abort_multipart_upload(Some(keys), key, id).sign(SIGNED_FOR))
-            };
-            let _ = self.send(&abort).await;
+            let _ = self.send(&|keys| self.abort_request(keys, key, id)).await;
         }
         uploaded.map(|()| None)
     }
 
     async fn read(&self, name: &str) -> anyhow::Result<Pieces> {
         let key = &self.key(name);
-        let get =
-            |keys: &Credentials| self.http.get(self.bucket.get_object(Some(keys), key).sign(SIGNED_FOR));
-        let pieces = self.send(&get).await?.bytes_stream();
+        let pieces = self.send(&|keys| self.get_request(keys, key)).await?.bytes_stream();
         Ok(pieces.map_err(|error| io::Error::other(error.without_url())).boxed())
     }
 
@@ -284,10 +304,7 @@ impl Destination for Bucket {
 
     async fn delete(&self, name: &str) -> anyhow::Result<()> {
         let key = &self.key(name);
-        let delete = |keys: &Credentials| {
-            self.http.delete(self.bucket.delete_object(Some(keys), key).sign(SIGNED_FOR))
-        };
-        self.send(&delete).await.map(drop)
+        self.send(&|keys| self.delete_request(keys, key)).await.map(drop)
     }
 }
 

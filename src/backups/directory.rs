@@ -45,6 +45,13 @@ impl Drop for Partial {
     }
 }
 
+struct Shortage {
+    /// How many bytes must be freed. 0 if there is enough space.
+    missing_bytes: u64,
+    /// How many bytes of the disk must stay free.
+    reserve: u64,
+}
+
 impl Directory {
     /// Creates the directory, and deletes what a peer that died has left in it. Returns a warning if the last backup is gone.
     async fn prepare(&self) -> anyhow::Result<Option<String>> {
@@ -69,27 +76,27 @@ impl Directory {
         Ok(warning)
     }
 
-    /// How many bytes must be freed so that `bytes` more fit after those `written`, and how many must stay free.
-    async fn missing_bytes(&self, written: u64, bytes: u64) -> anyhow::Result<(u64, u64)> {
+    /// Measures whether `bytes` more fit on the disk, for a backup of which `written` bytes are there already.
+    async fn shortage(&self, written: u64, bytes: u64) -> anyhow::Result<Shortage> {
         let path = self.path.clone();
         let (data_dir, needed_bytes) = self.own.clone();
-        let measure = move || {
+        let measuring = tokio::task::spawn_blocking(move || {
             let disk = rustix::fs::statvfs(&path)?;
             let is_own_disk = std::fs::metadata(&path)?.dev() == std::fs::metadata(data_dir)?.dev();
             let spare = spare(disk.f_blocks.saturating_mul(disk.f_frsize), written.saturating_add(bytes));
             let reserve = spare.saturating_add(if is_own_disk { needed_bytes } else { 0 });
-            // Some remote file systems tell no size.
+            // Some remote file systems report a size of 0. They count as unlimited.
             let free =
                 if disk.f_blocks == 0 { u64::MAX } else { disk.f_bavail.saturating_mul(disk.f_frsize) };
-            Ok((reserve.saturating_add(bytes).saturating_sub(free), reserve))
-        };
-        tokio::task::spawn_blocking(measure).await?
+            Ok(Shortage { missing_bytes: reserve.saturating_add(bytes).saturating_sub(free), reserve })
+        });
+        measuring.await?
     }
 
     /// Deletes the plan's oldest backups so that `bytes` more fit, and returns how many. It never deletes the newest, and none if
     /// that would not be enough.
     async fn make_room(&self, written: u64, bytes: u64) -> anyhow::Result<usize> {
-        let (mut missing_bytes, reserve) = self.missing_bytes(written, bytes).await?;
+        let Shortage { mut missing_bytes, reserve } = self.shortage(written, bytes).await?;
         if missing_bytes == 0 {
             return Ok(0);
         }

@@ -48,9 +48,9 @@ pub type Source = Box<dyn Fn() -> BoxFuture<'static, Result<Pieces, String>> + S
 
 /// Makes the backups that are due while this peer leads.
 pub struct Maker {
-    /// The state, and the way into the log.
+    /// Reads the state and submits commands.
     pub handle: Handle,
-    /// Where the bytes come from.
+    /// Produces the bytes of each backup.
     pub source: Source,
     /// The id of the control plane.
     pub control_plane: String,
@@ -78,7 +78,10 @@ impl Maker {
                     }
                     _ = ticks.tick() => {
                         for name in this.plans().into_iter().filter(|name| busy.insert(name.clone())) {
-                            running.push(async move { (this.back_up_if_due(&name).await, name).1 });
+                            running.push(async move {
+                                this.back_up_if_due(&name).await;
+                                name
+                            });
                         }
                     }
                 }
@@ -208,11 +211,11 @@ impl Maker {
     }
 }
 
-/// Reads the backup at `BUCKET/KEY`. AWS's variables in the environment say how to reach it. Only a thread that may block can use
-/// the reader.
+/// Reads the backup at `BUCKET/KEY`. The region and the endpoint come from AWS's environment variables. The reader blocks, so it
+/// must not be used in async code.
 ///
 /// # Errors
-/// Why the service does not give it.
+/// The address is malformed, or the service can't be reached or refuses the request.
 pub fn download(address: &str) -> BoxFuture<'_, anyhow::Result<Box<dyn io::Read + Send>>> {
     Box::pin(async move {
         let (bucket, key) = address.split_once('/').context("write `s3://BUCKET/KEY`")?;

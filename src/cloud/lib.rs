@@ -1,4 +1,4 @@
-//! What rscaler asks of a cloud.
+//! The interface that each cloud implements, so that rscaler can launch, watch and delete its machines.
 
 pub mod survey;
 pub mod targets;
@@ -18,7 +18,7 @@ pub const LAUNCHED: &str = "rscaler:control-plane";
 /// A cloud, as one profile describes it. The defaults are for one that has neither zones nor load balancers.
 #[async_trait]
 pub trait Provider: Send + Sync {
-    /// The availability zones of the profile's subnets, as far as the provider tells them.
+    /// The availability zones of the profile's subnets, keyed by subnet. Subnets whose zone is unknown are left out.
     async fn zones(&self) -> BTreeMap<String, String> {
         BTreeMap::new()
     }
@@ -31,7 +31,7 @@ pub trait Provider: Send + Sync {
     /// it yet.
     async fn find(&self, token: &str) -> Result<Option<Launched>, ProviderError>;
 
-    /// What has become of a machine.
+    /// Returns the current state of a machine.
     async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError>;
 
     /// What the machine's console shows, if the provider keeps that.
@@ -59,17 +59,17 @@ pub trait Provider: Send + Sync {
         Ok(())
     }
 
-    /// Tells the provider that a machine is about to be deleted. Harmless if repeated.
+    /// Notifies the provider that a machine is about to be deleted. Harmless if repeated.
     async fn leave_service(&self, _instance: &str) -> Result<(), ProviderError> {
         Ok(())
     }
 
-    /// What load balancers and scaling groups say about these hosts, and the sizes of the groups whose limits are moved.
+    /// Reads the state of these hosts in load balancers and scaling groups, and the sizes of the groups whose limits rscaler has changed.
     async fn observe_targets(&self, _hosts: &[Host], _withdrawals: &Withdrawals) -> Observed {
         Observed::default()
     }
 
-    /// Begins a change. Only [`Provider::observe_targets`] tells when it has ended.
+    /// Begins a change, and returns without waiting for it. [`Provider::observe_targets`] shows when it is complete.
     async fn change_targets(&self, _call: &Call) -> Result<(), ProviderError> {
         Err(ProviderError::Refused("this provider has no load balancers".to_string()))
     }
@@ -77,7 +77,8 @@ pub trait Provider: Send + Sync {
     /// All machines that this control plane has ordered through this profile and that are not deleted.
     async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError>;
 
-    /// Lists its own machines, and says what has become of those in service. A provider that limits requests does it with fewer.
+    /// Lists all machines of this control plane, and reads the states of `machines`. The default sends one request for each machine. A
+    /// provider with a rate limit overrides it to send fewer.
     async fn survey(&self, machines: &[Watched]) -> Survey {
         let own = self.own_instances().await;
         let mut machine_statuses = BTreeMap::new();
@@ -87,7 +88,7 @@ pub trait Provider: Send + Sync {
         Survey { own, machine_statuses, replace_unhealthy: None, is_throttled: false }
     }
 
-    /// Whether its machines exist already. Then none can turn up after an order that had no answer.
+    /// Whether the provider hands out existing machines. If so, an unanswered order can't create a machine later.
     fn is_pool(&self) -> bool {
         false
     }
@@ -97,7 +98,7 @@ pub trait Provider: Send + Sync {
         true
     }
 
-    /// The machines that it is about to take back, each with the reason. Some may be those of others.
+    /// Returns the machines that the provider is about to interrupt, each with the reason. Some may not belong to this control plane.
     async fn interrupted(&self) -> Result<BTreeMap<String, String>, ProviderError> {
         Ok(BTreeMap::new())
     }

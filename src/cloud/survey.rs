@@ -34,14 +34,14 @@ pub struct Survey {
 pub struct MachineStatus {
     /// Whether it runs.
     pub state: InstanceState,
-    /// What its load balancers say.
+    /// The result of its load balancers' health checks.
     pub health: Health,
     /// Why the provider plans to end it, if it does.
     pub ends: Option<String>,
 }
 
 impl MachineStatus {
-    /// Of a machine about which nothing else is known.
+    /// The status of a machine of which only the state is known. It counts as healthy.
     pub fn of(state: InstanceState) -> MachineStatus {
         MachineStatus { state, health: Health::Good, ends: None }
     }
@@ -50,9 +50,9 @@ impl MachineStatus {
 /// Whether the application on a machine passes its health checks.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Health {
-    /// It does, or nobody asks.
+    /// It passes them, or its health is not checked.
     Good,
-    /// With the reason.
+    /// It fails them, for this reason.
     Bad(String),
     /// The provider could not be asked.
     Unknown,

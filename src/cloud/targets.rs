@@ -9,7 +9,7 @@ use crate::{Provider, ProviderError};
 /// Makes all calls, even if one fails.
 ///
 /// # Errors
-/// The first error that may pass, or else the first refusal.
+/// The first transient error, or else the first refusal.
 pub async fn call_all(provider: &dyn Provider, calls: &[Call]) -> Result<(), ProviderError> {
     let mut errors = Vec::new();
     for call in calls {
@@ -51,7 +51,7 @@ pub async fn advance(
     Ok(why)
 }
 
-/// What its load balancers say about the machine.
+/// Reads the machine's state in its load balancers.
 ///
 /// # Errors
 /// One of them could not be read.

@@ -96,7 +96,7 @@ impl Story {
 
     fn describe_leader(&mut self, view: &View) -> Option<Line> {
         // During an election there is no leader for a moment. This is only reported after a new leader was elected. A peer that
-        // lags behind may report an old leader; the term tells.
+        // lags behind may report an old leader, which is recognized by its lower term.
         let leader =
             view.peers.iter().find(|peer| peer.role == PeerRole::Leader && peer.term >= self.term)?;
         let before = self.leader.replace(leader.id);

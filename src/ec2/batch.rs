@@ -56,7 +56,7 @@ impl<A> Batch<A> {
         (answer, is_shared)
     }
 
-    /// Waits for the turn of a request, and returns its ids. Later callers join the next one.
+    /// Waits until the next request may be sent, and returns its ids. Later callers join the request after it.
     async fn close(&self, round: &Arc<Round<A>>) -> Vec<String> {
         let mut next = self.next.lock().await;
         sleep_until(*next).await;

@@ -10,9 +10,11 @@ use aws_smithy_http_client::proxy::ProxyConfig;
 use aws_smithy_http_client::tls::Provider;
 use aws_smithy_http_client::tls::rustls_provider::CryptoMode;
 use aws_smithy_runtime_api::client::http::{
-    HttpClient, HttpConnector, HttpConnectorFuture, SharedHttpClient, SharedHttpConnector, http_client_fn,
+    HttpClient, HttpConnector, HttpConnectorFuture, HttpConnectorSettings, SharedHttpClient,
+    SharedHttpConnector, http_client_fn,
 };
 use aws_smithy_runtime_api::client::orchestrator::HttpRequest;
+use aws_smithy_runtime_api::client::runtime_components::RuntimeComponents;
 use parking_lot::Mutex;
 
 use super::rate_limit::{Bucket, RateLimit};
@@ -23,21 +25,29 @@ pub(super) fn client() -> SharedHttpClient {
     // Connectors are cached by their timeouts, because the SDK asks for one before each request, and each holds its open connections.
     let made: Mutex<HashMap<[Option<Duration>; 2], SharedHttpConnector>> = Mutex::default();
     http_client_fn(move |settings, components| {
-        let connector = |proxy| {
-            let mut builder = Connector::builder().tls_provider(Provider::Rustls(CryptoMode::Ring));
-            builder.set_sleep_impl(components.sleep_impl());
-            builder.connector_settings(settings.clone()).proxy_config(proxy).build()
-        };
-        let routes = || {
-            let direct = connector(ProxyConfig::disabled());
-            let proxied = connector(ProxyConfig::from_env());
-            SharedHttpConnector::new(Routes { direct, proxied })
-        };
         let timeouts = [settings.connect_timeout(), settings.read_timeout()];
-        made.lock().entry(timeouts).or_insert_with(routes).clone()
+        made.lock().entry(timeouts).or_insert_with(|| routes(settings, components)).clone()
     })
 }
 
+fn routes(settings: &HttpConnectorSettings, components: &RuntimeComponents) -> SharedHttpConnector {
+    SharedHttpConnector::new(Routes {
+        direct: connector(settings, components, ProxyConfig::disabled()),
+        proxied: connector(settings, components, ProxyConfig::from_env()),
+    })
+}
+
+fn connector(
+    settings: &HttpConnectorSettings,
+    components: &RuntimeComponents,
+    proxy: ProxyConfig,
+) -> Connector {
+    let mut builder = Connector::builder().tls_provider(Provider::Rustls(CryptoMode::Ring));
+    builder.set_sleep_impl(components.sleep_impl());
+    builder.connector_settings(settings.clone()).proxy_config(proxy).build()
+}
+
+/// Sends requests for credentials to the metadata service directly, and all other requests through the proxy, if one is set.
 #[derive(Debug)]
 struct Routes {
     direct: Connector,

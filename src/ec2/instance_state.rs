@@ -1,5 +1,6 @@
-//! What has become of an instance.
+//! Reads the state, the address and the console output of one instance.
 
+use aws_sdk_ec2::operation::get_console_output::GetConsoleOutputOutput;
 use aws_sdk_ec2::types::{Instance, InstanceStateName};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -17,7 +18,8 @@ impl Ec2 {
         self.state_of(instance, self.instance(instance).await?.as_ref())
     }
 
-    /// The state of an instance that EC2 has described like this, or does not know. It lacks the results of EC2's checks.
+    /// Converts EC2's description of an instance to its state. `found` is `None` if EC2 does not know the instance. The result does not
+    /// include EC2's status checks.
     pub(super) fn state_of(
         &self,
         id: &str,
@@ -51,19 +53,26 @@ impl Ec2 {
 
     /// The end of what the instance has printed on its console.
     pub(super) async fn console_output(&self, instance: &str) -> Result<Option<String>, ProviderError> {
-        let ask = |latest| self.clients.ec2.get_console_output().instance_id(instance).latest(latest).send();
-        let refused = |error| failure(&format!("show the console of {instance}"), error);
-        let mut answer = ask(true).await.map_err(refused);
+        let mut answer = self.read_console(instance, true).await;
         // Older instance types refuse `latest`, and only have the output of some minutes ago. The error code is not documented, so any
         // refusal is retried without it.
         if let Err(ProviderError::Refused(_)) = answer {
-            answer = ask(false).await.map_err(refused);
+            answer = self.read_console(instance, false).await;
         }
         let answer = answer?;
         let encoded: String = answer.output().unwrap_or_default().split_whitespace().collect();
         let bytes = BASE64_STANDARD.decode(encoded).unwrap_or_default();
         let end = &bytes[bytes.len().saturating_sub(CONSOLE_BYTES_MAX)..];
         Ok((!end.is_empty()).then(|| String::from_utf8_lossy(end).into_owned()))
+    }
+
+    async fn read_console(
+        &self,
+        instance: &str,
+        latest: bool,
+    ) -> Result<GetConsoleOutputOutput, ProviderError> {
+        let request = self.clients.ec2.get_console_output().instance_id(instance).latest(latest);
+        request.send().await.map_err(|error| failure(&format!("show the console of {instance}"), error))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Running instances, whoever launched them.
+//! Lists running instances, including those that rscaler has not launched.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,8 @@ use rscaler_cloud::{InstanceState, ProviderError};
 const INSTANCES_MAX: usize = 2000;
 
 impl Ec2 {
-    /// The running instances that have this tag, except those in a warm pool. One that lacks the kind of address that the profile asks for is an error in the list.
+    /// The running instances that have this tag, except those in a warm pool. One that lacks the kind of address that the
+    /// profile asks for is an error in the list.
     ///
     /// # Errors
     /// EC2 does not list them, or there are too many.
@@ -50,10 +51,10 @@ impl Ec2 {
         })
     }
 
-    /// What has become of these instances, by their ids. Those that run without an address are left out.
+    /// Returns the states of these instances, keyed by their ids. Those that run without an address are left out.
     ///
     /// # Errors
-    /// EC2 does not tell.
+    /// The request to EC2 has failed.
     pub fn states(
         &self,
         ids: Vec<String>,

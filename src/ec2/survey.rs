@@ -1,4 +1,4 @@
-//! Looks at all instances of a profile with few requests: one for each 100 to list them, one for each 100 for EC2's checks, and
+//! Reads all instances of a profile with few requests: one for each 100 to list them, one for each 100 for EC2's checks, and
 //! one for each load balancer.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -95,10 +95,10 @@ impl Ec2 {
                 state.and_then(|state| self.with_health(machine, state, &statuses, balancer_health));
             (machine.instance.clone(), observed)
         });
-        let read_failure = [others.as_ref().err(), statuses.as_ref().err()];
+        let failures = [others.as_ref().err(), statuses.as_ref().err()];
         ZoneSurvey {
             machine_statuses: machine_statuses.collect(),
-            is_throttled: read_failure.into_iter().flatten().any(|read_failure| read_failure.is_throttled),
+            is_throttled: failures.into_iter().flatten().any(|read_failure| read_failure.is_throttled),
         }
     }
 

@@ -189,7 +189,8 @@ impl Round<'_> {
         planned: &HostPlan,
     ) -> Result<(), RoundError> {
         if !planned.calls.is_empty() {
-            // From here on, no job relies on the old attachment. One may have done so while AWS was read, hence the second look.
+            // From here on, no job relies on the old attachment. A job may have relied on it while AWS was read, so check again
+            // that the change is still wanted.
             if !matches!(host.attachment, Attachment::Changing(_)) {
                 self.store_attachment(host, Attachment::Changing(None)).await?;
             }

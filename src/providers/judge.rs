@@ -20,7 +20,7 @@ pub(super) struct StoredMachine {
     pub(super) is_unhealthy: bool,
 }
 
-/// What the leader remembers about a machine between two looks.
+/// What the leader remembers about a machine between two sweeps.
 #[derive(Default)]
 pub(super) struct FailureMemory {
     /// Whether the previous check also failed. A single failed check is not reported.

@@ -101,7 +101,7 @@ impl Providers {
         no_ec2(profile)
     }
 
-    /// Running instances that have a tag, whoever launched them.
+    /// Lists the running instances that have a tag, including those that rscaler has not launched.
     ///
     /// # Errors
     /// Why this peer can't list them.

@@ -45,7 +45,7 @@ struct Serving {
     /// Whether a peer has got no answer at all from it, and none has got one since.
     is_silent: bool,
     /// Why its provider could not be asked at the last sweep. Empty if it could.
-    unseen: String,
+    last_failure: String,
 }
 
 impl Sweeper {
@@ -104,13 +104,7 @@ impl Sweeper {
         });
         self.failures.retain(|source, _| sources.contains(source));
         for source in sources {
-            // After a restore, the machines that were launched since the backup would look like orphans. But a cluster that goes on
-            // without an answer must learn of its dead machines.
-            if self.handle.read(|state| {
-                ownership::inquiries(state)
-                    .get(&source)
-                    .is_some_and(|inquiry| !inquiry.is_answered && inquiry.going_on.is_empty())
-            }) {
+            if self.handle.read(|state| awaits_list_after_restore(state, &source)) {
                 continue;
             }
             match self.providers.of(&source).await {
@@ -149,53 +143,19 @@ impl Sweeper {
         survey: &Survey,
         now: Timestamp,
     ) -> Vec<MachineSeen> {
-        let machine_status_of = |machine: &Watched| survey.machine_statuses.get(&machine.instance);
-        let known = watched.iter().filter(|machine| match machine_status_of(machine) {
-            Some(Ok(observed)) => observed.state != InstanceState::Missing,
-            _ => false,
-        });
-        let answering: BTreeSet<&str> = known.map(|machine| machine.zone.as_str()).collect();
-        // Without the list, or if the profile has the credentials of another account now, an unknown machine may still run.
-        let is_missing_gone = survey.own.as_ref().is_ok_and(|own| !own.is_empty() || !answering.is_empty());
+        let statuses = SurveyStatuses::new(survey, watched);
         let mut before = self.failures.remove(source).unwrap_or_default();
         let failures = self.failures.entry(source.clone()).or_default();
         let mut seen = Vec::new();
         let mut unseen = BTreeMap::<String, usize>::new();
-        for (Serving { node, stored, is_reached, is_silent, unseen: known }, machine) in
-            serving.iter().zip(watched)
-        {
-            let is_zone_down =
-                !survey.is_throttled && !answering.is_empty() && !answering.contains(machine.zone.as_str());
-            let machine_status = match machine_status_of(machine) {
-                Some(Ok(machine_status)) if machine_status.state != InstanceState::Missing => {
-                    Ok(machine_status.clone())
-                }
-                Some(Ok(_)) if *is_reached => {
-                    Err("the provider does not know them, but they answer".to_string())
-                }
-                Some(Ok(_)) if is_missing_gone => Ok(MachineStatus::of(InstanceState::Gone(
-                    "the provider does not know it any more".to_string(),
-                ))),
-                Some(Err(ProviderError::Busy(_) | ProviderError::Unknown(_)))
-                    if is_zone_down && *is_silent =>
-                {
-                    let why =
-                        format!("it does not answer, and the provider fails in its zone {}", machine.zone);
-                    Ok(MachineStatus::of(InstanceState::Stopped(why)))
-                }
-                Some(Err(error)) => Err(error.to_string()),
-                Some(Ok(_)) | None => {
-                    Err("the provider does not know them: are its credentials those of another account?"
-                        .to_string())
-                }
-            };
-            // A script that fails does so until a person fixes it.
-            let error = survey.own.as_ref().err().or_else(|| machine_status_of(machine)?.as_ref().err());
-            let failure = error.map(ToString::to_string).unwrap_or_default();
-            if matches!(source, MachineSource::Profile(_)) && failure != *known {
+        for (serving, machine) in serving.iter().zip(watched) {
+            let Serving { node, stored, last_failure, .. } = serving;
+            // The failure of a script is stored, because it lasts until a person fixes the script.
+            let failure = statuses.error_of(machine).map(ToString::to_string).unwrap_or_default();
+            if matches!(source, MachineSource::Profile(_)) && failure != *last_failure {
                 seen.push(machine_report(node, &machine.instance, MachineState::Unseen, &failure));
             }
-            match machine_status {
+            match statuses.status_of(serving, machine) {
                 Ok(machine_status) => {
                     let old = before.remove(&machine.instance).unwrap_or_default();
                     let failures = failures.entry(machine.instance.clone()).or_insert(old);
@@ -206,7 +166,7 @@ impl Sweeper {
                             .map(|(state, why)| machine_report(node, &machine.instance, *state, why)),
                     );
                 }
-                Err(why) => *unseen.entry(why).or_default() += 1,
+                Err(error) => *unseen.entry(error.to_string()).or_default() += 1,
             }
         }
         for (error, machines) in unseen {
@@ -262,6 +222,82 @@ impl Sweeper {
     }
 }
 
+/// Interprets a survey. The meaning of an answer about one machine depends on what the provider has answered about the others.
+struct SurveyStatuses<'a> {
+    survey: &'a Survey,
+    /// The zones in which the provider knows at least one of the machines.
+    answering_zones: BTreeSet<&'a str>,
+}
+
+/// Why a sweep can't determine the status of a machine. The log has one line for all machines with the same message.
+#[derive(Debug, thiserror::Error)]
+enum NoStatus<'a> {
+    #[error("the provider does not know them, but they answer")]
+    UnknownButReachable,
+    #[error("the provider does not know them: are its credentials those of another account?")]
+    Unknown,
+    #[error("{0}")]
+    RequestFailed(&'a ProviderError),
+}
+
+impl<'a> SurveyStatuses<'a> {
+    fn new(survey: &'a Survey, watched: &'a [Watched]) -> SurveyStatuses<'a> {
+        let mut answering_zones = BTreeSet::new();
+        for machine in watched {
+            if let Some(Ok(status)) = survey.machine_statuses.get(&machine.instance)
+                && status.state != InstanceState::Missing
+            {
+                answering_zones.insert(machine.zone.as_str());
+            }
+        }
+        SurveyStatuses { survey, answering_zones }
+    }
+
+    /// Whether a machine that the provider does not know counts as deleted. If the list has failed, or the provider knows no machine
+    /// at all, the machine may still run: the profile may have the credentials of another account.
+    fn is_missing_gone(&self) -> bool {
+        self.survey.own.as_ref().is_ok_and(|own| !own.is_empty() || !self.answering_zones.is_empty())
+    }
+
+    /// Whether the provider answers for other zones, but not for this one.
+    fn is_zone_down(&self, zone: &str) -> bool {
+        !self.survey.is_throttled && !self.answering_zones.is_empty() && !self.answering_zones.contains(zone)
+    }
+
+    /// The error of the provider's list, or else the error of the request for this machine.
+    fn error_of(&self, machine: &Watched) -> Option<&'a ProviderError> {
+        let survey = self.survey;
+        survey.own.as_ref().err().or_else(|| survey.machine_statuses.get(&machine.instance)?.as_ref().err())
+    }
+
+    fn status_of(&self, serving: &Serving, machine: &Watched) -> Result<MachineStatus, NoStatus<'a>> {
+        match self.survey.machine_statuses.get(&machine.instance) {
+            Some(Ok(status)) if status.state != InstanceState::Missing => Ok(status.clone()),
+            Some(Ok(_)) if serving.is_reached => Err(NoStatus::UnknownButReachable),
+            Some(Ok(_)) if self.is_missing_gone() => {
+                let why = "the provider does not know it any more".to_string();
+                Ok(MachineStatus::of(InstanceState::Gone(why)))
+            }
+            Some(Err(ProviderError::Busy(_) | ProviderError::Unknown(_)))
+                if self.is_zone_down(&machine.zone) && serving.is_silent =>
+            {
+                let why = format!("it does not answer, and the provider fails in its zone {}", machine.zone);
+                Ok(MachineStatus::of(InstanceState::Stopped(why)))
+            }
+            Some(Err(error)) => Err(NoStatus::RequestFailed(error)),
+            Some(Ok(_)) | None => Err(NoStatus::Unknown),
+        }
+    }
+}
+
+/// Whether a restored control plane still waits for this provider's list. Until then, the machines that were launched since the backup
+/// would be mistaken for orphans. The sweep starts early if a cluster continues without the list, so that its dead machines are found.
+fn awaits_list_after_restore(state: &State, source: &MachineSource) -> bool {
+    ownership::inquiries(state)
+        .get(source)
+        .is_some_and(|inquiry| !inquiry.is_answered && inquiry.going_on.is_empty())
+}
+
 fn is_leader(handle: &Handle) -> bool {
     handle.leadership().borrow().is_local()
 }
@@ -312,11 +348,11 @@ fn in_service(state: &State, source: &MachineSource) -> (Vec<Serving>, Vec<Watch
         };
         let is_reached = state.is_reached(node);
         let is_silent = !machine.unreached_by.is_empty();
-        let unseen = facts
+        let last_failure = facts
             .and_then(|facts| facts.waiting.as_ref())
             .map(|waiting| waiting.reason.clone())
             .unwrap_or_default();
-        Some((Serving { node: node.clone(), stored, is_reached, is_silent, unseen }, watched))
+        Some((Serving { node: node.clone(), stored, is_reached, is_silent, last_failure }, watched))
     });
     both.unzip()
 }

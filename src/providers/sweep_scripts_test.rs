@@ -60,7 +60,7 @@ impl Site {
             stored: StoredMachine::default(),
             is_reached: answers,
             is_silent: !answers,
-            unseen: String::new(),
+            last_failure: String::new(),
         }];
         let mut reports = Vec::new();
         for _ in 0..2 {

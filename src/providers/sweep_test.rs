@@ -28,7 +28,7 @@ fn source() -> MachineSource {
 
 fn serving(instance: &str, is_silent: bool) -> Serving {
     Serving {
-        unseen: String::new(),
+        last_failure: String::new(),
         node: name(instance),
         stored: StoredMachine::default(),
         is_reached: !is_silent,

@@ -196,7 +196,7 @@ async fn read(stream: &mut (impl AsyncRead + Unpin), buffer: &mut BytesMut) -> b
     stream.read_buf(buffer).await.is_ok_and(|bytes| bytes > 0)
 }
 
-/// Tells the client how the process ended. Errors mean that the connection is lost.
+/// Reports to the client how the process ended. Errors mean that the connection is lost.
 async fn report(channel: &ChannelWriteHalf<Msg>, handle: &Handle, status: Option<ExitStatus>) {
     let Some(status) = status else { return };
     if let Some(code) = status.code() {

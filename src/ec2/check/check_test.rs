@@ -116,7 +116,7 @@ async fn a_check_never_names_an_instance_that_is_in_use() {
         assert_eq!(cloud.launched(), 1, "{ignored:?}");
     }
 
-    // Without an instance, a policy that depends on tags can't be told from a missing permission.
+    // Without an instance, a policy that depends on tags can't be distinguished from a missing permission.
     cloud.set(Faults { forbidden: ["TerminateInstances"].into(), ..Faults::default() });
     assert_wrong(&profile, &["ec2:TerminateInstances"]).await;
     let by_tags = Faults {

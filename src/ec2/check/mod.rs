@@ -58,7 +58,7 @@ pub fn check(ec2: &Ec2) -> BoxFuture<'_, Vec<Finding>> {
     })
 }
 
-/// What was found if it is in order, and otherwise what is wrong.
+/// The text of a [`Finding`]: `Ok` describes what a passed check has found, and `Err` describes why the check has failed.
 type Verdict = Result<String, String>;
 
 fn finding(what: impl Into<String>, verdict: Verdict) -> Finding {

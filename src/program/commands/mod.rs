@@ -189,20 +189,16 @@ pub(crate) fn parse(line: Vec<OsString>) -> Result<Cli, clap::Error> {
 pub fn main() -> ExitCode {
     complete::answer_shell(tree);
     let cli = parse(std::env::args_os().collect()).unwrap_or_else(|error| error.exit());
-    if let Command::Confined { confinement, level, limits, command } = &cli.command {
-        return rscaler_sandbox::run(confinement, *level, *limits, command);
-    }
-    if let Command::FillIn = &cli.command {
-        return template::run();
-    }
-    if let Command::ParseScript = &cli.command {
-        return rscaler_shell::child::run();
-    }
-    if let Command::JvmWorker { libjvm } = &cli.command {
-        return rscaler_jvm::run_worker(libjvm);
-    }
-    if let Command::JvmShop { libjvm, port } = &cli.command {
-        return rscaler_jvm::run_shop(libjvm, *port);
+    // The child processes of a peer or a demo run without the runtime that is built below.
+    match &cli.command {
+        Command::Confined { confinement, level, limits, command } => {
+            return rscaler_sandbox::run(confinement, *level, *limits, command);
+        }
+        Command::FillIn => return template::run(),
+        Command::ParseScript => return rscaler_shell::child::run(),
+        Command::JvmWorker { libjvm } => return rscaler_jvm::run_worker(libjvm),
+        Command::JvmShop { libjvm, port } => return rscaler_jvm::run_shop(libjvm, *port),
+        _ => {}
     }
     rscaler_shell::child::use_program(rscaler_sandbox::SELF);
     if matches!(cli.command, Command::Server(_) | Command::Demo(_) | Command::Restore(_) | Command::Backup(_))
@@ -227,7 +223,7 @@ pub fn main() -> ExitCode {
     exit(done)
 }
 
-/// Says what went wrong, and returns the exit status.
+/// Prints the failure, if there is one, and returns the exit status.
 fn exit(done: Done) -> ExitCode {
     match done {
         Ok(()) => ExitCode::SUCCESS,

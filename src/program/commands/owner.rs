@@ -33,10 +33,10 @@ pub(super) struct RequiredAccess {
     pub addresses: Vec<String>,
 }
 
-/// Who a command runs as. Keep this until the command ends.
+/// The result of [`act_as_owner`]. Keep it until the command ends.
 #[derive(Default)]
 pub(super) struct UserGuard {
-    /// What to tell the person.
+    /// A message about the user that the command runs as. The caller prints or logs it.
     pub note: Option<String>,
     /// Set if root could not switch to the owner. Dropping it gives the new files to the owner.
     _handover: Option<Handover>,

@@ -81,7 +81,7 @@ pub(super) async fn create(client: &Client, replace: bool) -> Result<Identity, F
     }
 }
 
-/// Tells the peers that a person has the key in `file`.
+/// Confirms to the peers that a person has the key in `file`.
 pub(super) async fn confirm(client: &Client, file: &Path) -> Done {
     if file.canonicalize().is_ok_and(|path| path.parent().is_some_and(is_taken)) {
         return Err(Failure::Usage(

@@ -26,7 +26,7 @@ pub(crate) struct Peers {
     pub secret: Option<Secret>,
 }
 
-/// What other settings and the machine say about this peer.
+/// The settings by which this peer finds its own entry in `peers`.
 pub(super) struct OwnSettings<'a> {
     pub(super) listen: Option<&'a str>,
     pub(super) advertise: Option<&'a str>,
@@ -49,7 +49,7 @@ impl Peers {
         format!("0.0.0.0:{port}")
     }
 
-    /// The default of `name`: the shortest form of the address that tells the peers apart. A container's host name may change at
+    /// The default of `name`: the shortest form of the address that is unique among the peers. A container's host name may change at
     /// each start.
     pub(super) fn name(&self) -> String {
         let forms: [fn(&str) -> &str; 2] = [short_host, |addr| split(addr).0];

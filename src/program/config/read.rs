@@ -27,6 +27,7 @@ use rscaler_ssh::Secret;
 const FILE_BYTES_MAX: u64 = 1 << 20;
 /// The settings that have several items, with commas between them. A file may also have them as a list or as pairs.
 const LISTS: [&str; 3] = ["labels", "peers", "trusted_proxies"];
+const FIRST_START_SETTINGS: [&str; 4] = ["bootstrap", "join", "join_token", "join_token_file"];
 /// The shortest secret of peers, and the shortest given token. That is 128 bits in hexadecimal digits.
 pub(super) const SECRET_CHARS_MIN: usize = 32;
 pub(super) const LABELS_MAX: usize = 16;
@@ -132,7 +133,7 @@ impl Layers {
 
     /// Removes the settings that are only used at the first start.
     pub(crate) fn remove_first_start_settings(&mut self) {
-        for name in ["bootstrap", "join", "join_token", "join_token_file"] {
+        for name in FIRST_START_SETTINGS {
             self.values.remove(name);
         }
         self.has_started = true;
@@ -265,7 +266,7 @@ impl Layers {
         self.values.remove(name)
     }
 
-    /// Takes a setting and parses it. Returns `None` if it is not set, or if it is invalid. In that case, the error is recorded.
+    /// Takes a setting and parses it. Returns `None` if it is not set or invalid. An invalid value is also added to `errors`.
     fn parse<T, E: fmt::Display>(
         &mut self,
         name: &'static str,
@@ -359,8 +360,8 @@ impl Layers {
     fn start(&mut self, data_dir: &Path, is_declared: bool) -> Start {
         if is_taken(data_dir) {
             // The command line or the file may still contain the settings of the first start.
-            for first_time_only in ["bootstrap", "join", "join_token", "join_token_file"] {
-                self.take(first_time_only);
+            for name in FIRST_START_SETTINGS {
+                self.take(name);
             }
             return Start::Open;
         }
@@ -503,7 +504,7 @@ fn boolean(text: &str) -> Result<bool, InvalidValue> {
 }
 
 fn count_up_to(max: u32, text: &str) -> Result<u32, InvalidValue> {
-    let count = text.parse().ok().filter(|count| (1..=max).contains(count));
+    let count = text.parse::<u32>().ok().filter(|count| (1..=max).contains(count));
     count.ok_or_else(|| InvalidValue::CountOutOfRange { text: text.to_string(), max })
 }
 

@@ -1,4 +1,4 @@
-//! A peer looks at its own machine once a minute, so that what `doctor` would find there becomes an alert.
+//! A peer examines its own machine once a minute, so that a problem that `doctor` would find there also causes an alert.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The admin token in the data directory. A new control plane gets one, and whoever may write to the directory can ask
+//! The admin token in the data directory. A new control plane gets one, and any user who may write to the directory can ask
 //! for another: that user has the keyring and all data anyway.
 
 use std::fs::OpenOptions;

@@ -1,6 +1,6 @@
 //! Runs one peer as a process: build -> run -> drain.
 //!
-//! Only this module starts futures that live as long as the process. Each has a name and ends when it is told to
+//! Only this module starts futures that live as long as the process. Each has a name and ends at its stop signal
 //! ([`shutdown`]). If one ends by itself, the whole peer stops, because without it the peer would only seem to work.
 
 pub(crate) mod admin_token;
@@ -211,9 +211,9 @@ impl Running {
         ));
         let forwarder = Forwarder::new(handle.clone());
         let values = handle.clone();
-        let open =
+        let read_value =
             move |value: &_| rscaler_inventory::text(&values, value, |_| ()).map_err(|why| why.to_string());
-        let forwarding = forwarder.clone().run(Arc::new(open), stops.forwarding.clone());
+        let forwarding = forwarder.clone().run(Arc::new(read_value), stops.forwarding.clone());
         services.start("forwarder", pause::after(&handle, &stops.forwarding, forwarding));
         if let Some(machine) = options.machine.clone() {
             let reporting =

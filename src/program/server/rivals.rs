@@ -1,4 +1,4 @@
-//! A declared peer looks out for another control plane among the listed peers.
+//! Detects another control plane among the addresses in the setting `peers`.
 //!
 //! If all disks are lost, the peers create a new control plane before anybody can restore a backup on one of them. The new one gives
 //! way to the restored one, unless somebody has used it. In all other cases, a person must choose.
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
-use rscaler_handle::Handle;
+use rscaler_handle::{Handle, Member};
 use rscaler_model::Kind;
 use rscaler_replication::engine::identity::{Identity, Origin};
 use rscaler_replication::peer::declared::{Declaration, Probed};
@@ -63,10 +63,8 @@ pub(super) fn watch(
 /// The listed peers that have data. Asks nobody while all of them answer as members of this control plane.
 async fn probe(declaration: &Declaration, identity: &Identity, handle: &Handle) -> Vec<(String, Probed)> {
     let members = handle.members().await;
-    let answers =
-        |addr: &str| members.iter().any(|member| member.answers && member.addr.eq_ignore_ascii_case(addr));
     let addrs: Vec<&str> = declaration.others().collect();
-    if addrs.iter().all(|addr| answers(addr)) {
+    if addrs.iter().all(|addr| is_answering_member(&members, addr)) {
         return Vec::new();
     }
     let mut asked = Vec::new();
@@ -75,6 +73,10 @@ async fn probe(declaration: &Declaration, identity: &Identity, handle: &Handle) 
     }
     let probed = join_all(asked).await;
     addrs.iter().zip(probed).filter_map(|(addr, peer)| Some((addr.to_string(), peer?))).collect()
+}
+
+fn is_answering_member(members: &[Member], addr: &str) -> bool {
+    members.iter().any(|member| member.answers && member.addr.eq_ignore_ascii_case(addr))
 }
 
 /// Whether the control plane has nothing but its users and tokens. A state without peers has not received its data yet.

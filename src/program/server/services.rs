@@ -74,7 +74,7 @@ impl Services {
         self.spawn(name, waiting.boxed());
     }
 
-    /// Waits until a service ends that was not told to, and returns the reason. Cancel safe.
+    /// Waits until a service ends unexpectedly, and returns the reason. Cancel safe.
     pub(super) async fn first_end(&mut self) -> String {
         match self.running.join_next_with_id().await {
             Some(ended) => self.remove_ended(ended),
@@ -82,6 +82,7 @@ impl Services {
         }
     }
 
+    /// Forgets a service that has ended, and returns a message with its name and the reason.
     fn remove_ended(&mut self, ended: Ended) -> String {
         let id = ended.as_ref().map_or_else(JoinError::id, |(id, _)| *id);
         let name = self.names.remove(&id).unwrap_or("a service");

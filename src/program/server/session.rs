@@ -44,7 +44,7 @@ const ASK_MIN: Duration = Duration::from_secs(5);
 /// How long to try to close the session.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// What a session tells about its peer, and how often it is renewed.
+/// The facts about this peer that its session publishes, and how often the session is renewed.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The interval between renewals. Must be well below the usable time of the lease.

@@ -61,10 +61,11 @@ pub(super) struct Verdict {
     pub causes: Vec<(Cause, CauseSummary)>,
 }
 
-/// The evidence for one cause.
+/// Sums up the disturbances that have the same likely cause.
 #[derive(PartialEq, Eq, Debug, Default)]
 pub(super) struct CauseSummary {
     pub peers: BTreeSet<PeerId>,
+    /// The number of these disturbances.
     pub explains: usize,
     /// The worst measurement.
     pub ms: i64,

@@ -35,7 +35,7 @@ const FRESH_MS: i64 = 500;
 /// How long another peer may take to send its record. The times in a later answer would be too inexact.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);
 
-/// Watches this peer, and judges all.
+/// Records the incidents of this peer, and evaluates the records of all peers.
 pub(crate) struct Observer {
     handle: Handle,
     metrics: Arc<Metrics>,
@@ -58,8 +58,8 @@ struct GatheredRecords {
 impl Observer {
     pub(crate) fn new(handle: Handle, metrics: Arc<Metrics>, syncs: Option<SyncTimes>) -> Arc<Observer> {
         let record = Mutex::new(Record::new(now_ms()));
-        let (gathered, verdict) = Default::default();
-        Arc::new(Observer { handle, metrics, syncs, record, gathered, verdict })
+        let gathered = tokio::sync::Mutex::default();
+        Arc::new(Observer { handle, metrics, syncs, record, gathered, verdict: Mutex::default() })
     }
 
     /// What this peer has noticed.

@@ -1,5 +1,5 @@
-//! The loop that fills the record of this peer. It wakes up regularly, and looks at how late it is, at the lease and at the
-//! leader.
+//! The loop that fills the record of this peer. It wakes up regularly, and checks how late it has woken up, whether the lease is
+//! valid, and who leads.
 
 use std::time::Duration;
 
@@ -155,7 +155,7 @@ struct LeaderTracker {
 }
 
 impl LeaderTracker {
-    /// The election since the previous look, if there was one.
+    /// The election since the previous call, if there was one.
     fn observe(&mut self, now: Leadership, handed_over_term: u64) -> Option<IncidentKind> {
         let (term, former) = self.last.replace((now.term, now.leader?))?;
         (now.term > term).then_some(IncidentKind::Election {

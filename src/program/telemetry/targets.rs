@@ -64,7 +64,7 @@ fn target_of(module: &str) -> Option<String> {
 /// event, so it is replaced in the text.
 pub(super) struct WithTargets<F> {
     pub(super) format: F,
-    /// What `format` writes right before the target. It tells the target from a field with the same text.
+    /// What `format` writes right before the target. It distinguishes the target from a field with the same text.
     pub(super) before: &'static str,
 }
 

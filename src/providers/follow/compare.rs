@@ -1,6 +1,6 @@
 //! Decides which nodes an inventory adds, changes and deletes. Nothing here reads the state or waits.
 //!
-//! Only nodes with the label [`FollowedInventory::HOST`] belong to the inventory. All others are those of people, and stay as they are.
+//! Only nodes with the label [`FollowedInventory::HOST`] belong to the inventory. All other nodes stay as they are.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -237,16 +237,16 @@ struct Comparison<'a> {
     before: &'a FollowReport,
 }
 
-/// All nodes, by what they are to the inventory.
+/// All nodes, grouped by their relation to the inventory.
 #[derive(Default)]
 struct ClassifiedNodes<'a> {
-    /// Its nodes that the answer has, by their names there.
+    /// The inventory's nodes that are in the answer, keyed by their names in the answer.
     listed: BTreeMap<&'a str, Member<'a>>,
-    /// Its nodes that the answer lacks.
+    /// The inventory's nodes that are not in the answer.
     missing: Vec<Member<'a>>,
-    /// How many nodes it has.
+    /// The number of the inventory's nodes before this answer is applied.
     had: usize,
-    /// The nodes of people and of other clusters.
+    /// The nodes that do not belong to this inventory.
     others: BTreeMap<Address, Member<'a>>,
 }
 

@@ -1,7 +1,7 @@
 //! Clusters whose nodes come and go with an inventory, or with the instances of EC2 that have a tag.
 //!
-//! The leader reads what each cluster follows, changes its nodes as a client would, and notes what it has found. The list of
-//! troubles shows that note. A slow inventory delays only its own cluster.
+//! The leader reads what each cluster follows, changes its nodes as a client would, and stores a report. The list of
+//! troubles shows the problems in that report. A slow inventory delays only its own cluster.
 
 mod compare;
 mod frozen;
@@ -108,7 +108,7 @@ impl Schedule {
         schedule
     }
 
-    /// `None` for a tag.
+    /// The interval of the cluster's inventory. `None` if the cluster follows a tag.
     fn interval(&self) -> Option<Duration> {
         Some(self.object.spec.get::<Cluster>()?.inventory.as_ref()?.interval)
     }
@@ -117,7 +117,7 @@ impl Schedule {
         self.round.is_none() && self.due <= Instant::now()
     }
 
-    /// Waits for the next reading. `start` is when the loop has begun.
+    /// Ends the current round, and sets the time of the next one. `start` is when the loop has begun.
     fn plan_next_round(&mut self, start: Instant) {
         let into_period = Duration::from_secs(start.elapsed().as_secs() % TAG_PERIOD.as_secs());
         self.due = Instant::now() + self.interval().unwrap_or(TAG_PERIOD - into_period);

@@ -37,7 +37,7 @@ impl Sizes {
         self.earlier
     }
 
-    /// What to remember after an answer that was believed, and has left so many nodes.
+    /// Returns the sizes to remember after an accepted answer, which leaves `left` nodes.
     pub(super) fn after_answer(self, left: usize) -> Vec<(Elapsed, u32)> {
         let Sizes { mut earlier, present, now } = self;
         // If much fewer are left, a person has deleted the others.

@@ -67,7 +67,7 @@ struct AbsentNode {
     instance: String,
     /// Whether something else suggests that its instance has ended: another one has its address, or it does not answer.
     seems_gone: bool,
-    /// Whether only a backup says that it serves. Its instance is not new then, so EC2 would know it.
+    /// Whether the node comes from a restored backup and is not confirmed yet. Its instance is not new then, so EC2 should know it.
     is_from_backup: bool,
 }
 
@@ -77,7 +77,8 @@ impl AbsentNode {
         *state == InstanceState::Missing || *state == InstanceState::Starting && self.is_from_backup
     }
 
-    /// Whether a restored cluster must go on waiting because of it. `states` is `None` if they could not be read.
+    /// Whether a restored cluster must keep waiting, because it is unknown whether this node's instance exists. `states` is `None` if
+    /// the states could not be read.
     fn is_unconfirmed(&self, states: Option<&BTreeMap<String, InstanceState>>) -> bool {
         let Some(states) = states else { return self.is_from_backup };
         let is_forgotten = states.get(&self.instance).is_some_and(|state| self.is_forgotten(state));
@@ -115,29 +116,22 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
         if instance.tags.contains_key(rscaler_cloud::LAUNCHED) {
             continue;
         }
-        let hostname = instance.hostname.clone();
-        if let Some((name, Object { meta, .. }, node)) = known.remove(instance.instance.as_str()) {
-            // An instance may have another address after it was stopped. Only an address is replaced; a hostname that a user set is
-            // kept.
-            let has_moved = node.hostname != hostname && is_address(&node.hostname) && is_address(&hostname);
-            let hostname = if has_moved { hostname } else { node.hostname.clone() };
-            let more = jvms.iter().filter(|jvm| !node.jvms.contains(jvm));
-            let followed =
-                Node { hostname, jvms: node.jvms.iter().chain(more).cloned().collect(), ..node.clone() };
-            if followed != *node && node.cluster == *cluster {
+        if let Some((name, object, node)) = known.remove(instance.instance.as_str()) {
+            let updated = updated_node(node, instance, &jvms);
+            if updated != *node && node.cluster == *cluster {
                 compared.changes.push(Change::Put {
                     name: name.clone(),
-                    spec: Spec::Node(followed),
-                    labels: meta.labels.clone(),
-                    description: meta.description.clone(),
-                    expect: Expect::Version(meta.version),
+                    spec: Spec::Node(updated),
+                    labels: object.meta.labels.clone(),
+                    description: object.meta.description.clone(),
+                    expect: Expect::Version(object.meta.version),
                 });
             }
-        } else if !addresses.contains(hostname.as_str()) {
+        } else if !addresses.contains(instance.hostname.as_str()) {
             let name = instance.node_name(|name| taken.contains(name) || state.node(name).is_some());
             let node = Node {
                 cluster: cluster.clone(),
-                hostname,
+                hostname: instance.hostname.clone(),
                 port: None,
                 ssh_profile: tag.ssh_profile.clone(),
                 jvms: jvms.iter().cloned().collect(),
@@ -170,6 +164,17 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
         });
     }
     compared
+}
+
+/// Returns the node with its instance's current address, and with the JVMs of the cluster's counters added.
+fn updated_node(node: &Node, instance: &Ec2Instance, jvms: &BTreeSet<Name>) -> Node {
+    let mut updated = node.clone();
+    // An instance may have another address after it was stopped. Only an address is replaced; a hostname that a user set is kept.
+    if is_address(&node.hostname) && is_address(&instance.hostname) {
+        updated.hostname.clone_from(&instance.hostname);
+    }
+    updated.jvms.extend(jvms.iter().filter(|jvm| !node.jvms.contains(jvm)).cloned());
+    updated
 }
 
 fn is_address(text: &str) -> bool {

@@ -329,7 +329,7 @@ async fn a_cordon_follows_its_address_through_renames() {
         ("f g h i j", "f g h i j", "f"),
         ("g f h i j", "f g h i j", "g"),
         ("b a h i j", "a b h i j", "b"),
-        // This answer is doubted.
+        // This answer is suspect.
         ("k a", "a b h i j", "b"),
     ] {
         let lines = names.split(' ').zip(1..).map(|(host, at)| format!("{host} ansible_host=127.0.0.{at}"));

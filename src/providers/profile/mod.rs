@@ -24,7 +24,7 @@ use rscaler_cloud::{InstanceState, LaunchResult, Launched, Order, OwnInstance, P
 
 /// The exit code with which a script says that there is no capacity: `EX_TEMPFAIL`.
 const NO_CAPACITY: i32 = 75;
-/// How many times a new machine is looked for, and the pause in between. A provider may list it only after a while.
+/// How many times `list` is run to find a new machine, and the pause in between. A provider may list it only after a while.
 const LISTS_AFTER_CREATE: u32 = 10;
 const LIST_PAUSE: Duration = Duration::from_secs(3);
 
@@ -32,7 +32,7 @@ struct Profile {
     name: Name,
     profile: MachineProfile,
     runner: Arc<Runner>,
-    /// The machines that it has deleted. Only for these does it know why the list lacks them.
+    /// The machines that this provider has deleted. If `list` lacks any other machine, that does not prove that the machine is gone.
     deleted: Mutex<BTreeSet<String>>,
 }
 
@@ -145,6 +145,15 @@ impl Profile {
         if let Err(failure) = self.run("create", create, variables, Some(&order.token)).await {
             return launch_failure(failure);
         }
+        self.wait_until_listed(order, &before).await
+    }
+
+    /// Runs `list` until it prints the machine that `create` has made. `before` is the list from before `create` ran.
+    async fn wait_until_listed(
+        &self,
+        order: &Order,
+        before: &[Listed],
+    ) -> Result<LaunchResult, ProviderError> {
         for left in (0..LISTS_AFTER_CREATE).rev() {
             let all = self.list().await?;
             if let Some(found) = with_token(&all, &order.token) {
@@ -169,6 +178,12 @@ impl Profile {
             "`create` has succeeded, but `list` prints no machine with the token {}",
             order.token
         )))
+    }
+
+    async fn run_delete(&self, script: &Value, machine: &Listed) -> Result<Vec<u8>, ScriptFailure> {
+        let variables =
+            vec![("RSCALER_ID", machine.bare_id().to_string()), ("RSCALER_TOKEN", machine.token.clone())];
+        self.call(Call { field: "delete", script, owner: &machine.owner, variables, once: None }).await
     }
 
     /// Returns the machines that belong to no known order.
@@ -222,7 +237,8 @@ impl Profile {
         }
     }
 
-    /// A machine with a token that was never stored here may be anybody's, so it counts as one that has served, and is only reported.
+    /// Returns the listed machines that have a token. If the state does not know a token, the machine may belong to somebody else. It
+    /// is then marked as `served`, so that the sweep reports it and does not delete it.
     fn own(&self, all: &[Listed]) -> Vec<OwnInstance> {
         if self.profile.is_pool() {
             return Vec::new();
@@ -258,7 +274,7 @@ fn with_token<'a>(all: &'a [Listed], token: &str) -> Option<&'a Listed> {
     all.iter().find(|machine| machine.token == token && !machine.is_deleted())
 }
 
-/// A machine whose state is an unknown word is treated like one that could not be looked at.
+/// Returns a message if `list` gives the machine an unknown state. Callers treat that like a failed request for this machine.
 fn unknown_state_of(instance: &str, all: &[Listed]) -> Option<String> {
     all.iter().find(|machine| machine.instance() == instance)?.unknown_state_message()
 }
@@ -336,27 +352,11 @@ impl Provider for Profile {
                 self.run("stop", stop, host_variables(instance), None).await
             }
             Supply::Scripts { delete, .. } => {
-                // Otherwise its id may be that of another machine by now. If the list was wrong, the sweep finds it by its token.
-                match self
-                    .list()
-                    .await?
-                    .into_iter()
-                    .find(|machine| machine.instance() == instance && !machine.is_deleted())
-                {
-                    Some(machine) => {
-                        let variables = vec![
-                            ("RSCALER_ID", machine.bare_id().to_string()),
-                            ("RSCALER_TOKEN", machine.token.clone()),
-                        ];
-                        self.call(Call {
-                            field: "delete",
-                            script: delete,
-                            owner: &machine.owner,
-                            variables,
-                            once: None,
-                        })
-                        .await
-                    }
+                // Delete only a machine that is still listed, because its id may belong to another machine by now. If the list was
+                // wrong, the sweep finds the machine by its token.
+                let all = self.list().await?;
+                match all.iter().find(|machine| machine.instance() == instance && !machine.is_deleted()) {
+                    Some(machine) => self.run_delete(delete, machine).await,
                     None => Ok(Vec::new()),
                 }
             }

@@ -100,7 +100,7 @@ impl Comparer<'_> {
                     return Err(CompareError::EmptyList { node: node.clone() });
                 }
                 None => gone.push(Difference::Gone(instance.clone())),
-                // Scripts don't tell whether a machine has served.
+                // The output of `list` does not show whether a machine has served.
                 Some(found) if is_unfinished(machine) && !found.own.served && !self.is_script() => {
                     gone.push(Difference::Gone(instance.clone()));
                 }

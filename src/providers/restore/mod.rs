@@ -212,7 +212,7 @@ async fn describe_all(
     Ok(existing)
 }
 
-/// Adds what costs further requests, and is needed only for new machines.
+/// Adds the details of new machines to a comparison. They need further requests, so they are not read for the other machines.
 async fn with_details(
     handle: &Handle,
     providers: &Providers,
@@ -257,7 +257,8 @@ async fn add_details(
     Ok(())
 }
 
-/// A machine gets its tag before its first health check, and keeps it during its removal. Only its load balancers tell more.
+/// Whether a machine has not completely joined its load balancers. Its in-service tag does not show that: the machine gets the tag
+/// before its first health check, and keeps it during its removal.
 async fn is_unfinished(
     provider: &dyn Provider,
     node: &Name,

@@ -18,7 +18,7 @@ use rscaler_cli::context::{Context, Where};
 use rscaler_cli::output::age;
 use rscaler_cli::plane::{peers, status};
 
-/// How long a peer may take to say whether it is ready.
+/// How long a peer may take to answer a readiness check.
 const READY_TIMEOUT: Duration = Duration::from_secs(10);
 /// A clock that differs by more than this from that of this machine is reported.
 const CLOCK_TOLERANCE: SignedDuration = SignedDuration::from_secs(2);
@@ -42,7 +42,7 @@ struct Answer {
     received: Timestamp,
 }
 
-/// What a peer's API has said when it was asked whether it is ready.
+/// The answer of a peer's API to a readiness check.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Readiness {
     Silent,

@@ -351,7 +351,7 @@ async fn has_started() -> Result<Done, Failure> {
     })
 }
 
-/// Repeats `attempt` until it succeeds, and says from time to time why it does not.
+/// Repeats `attempt` until it succeeds, and regularly prints why it still fails.
 async fn wait_for<T>(what: &str, attempt: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
     let deadline = Instant::now() + READY_TIMEOUT;
     let mut next_report = Instant::now() + PROGRESS_INTERVAL;
@@ -395,7 +395,7 @@ async fn as_admin(place: &Context, config: &Config) -> Result<Option<(String, Cl
     }
 }
 
-/// The secrets that were made just now.
+/// The secrets that [`create_initial_objects`] has made. They are shown to the user once.
 #[derive(Default)]
 struct InitialSecrets {
     password: Option<String>,
