@@ -96,13 +96,18 @@ impl SeriesStore {
         let usual = series.seals_at(id, &self.rules).0;
         let room = ((usual + SAMPLES_MAX - 1).saturating_sub(head.count()) as usize)
             .min(BYTES_MAX.saturating_sub(head.stream().len()) / SAMPLE_BYTES);
-        let mut before =
+        let mut previous_ms =
             series.sealed_to.max(series.last.saturating_sub(SPAN_MAX_MS)).max(self.raw_since().max(0) - 1);
-        let fits = |(t_ms, value): &(i64, f64)| {
-            (std::mem::replace(&mut before, *t_ms) + 1..series.last).contains(t_ms)
-                && value.abs() <= VALUE_MAX
-        };
-        let mut late: Vec<_> = late.take(room).take_while(fits).collect();
+        let offered = late.take(room);
+        let mut late = Vec::new();
+        for (t_ms, value) in offered {
+            let fits = (previous_ms + 1..series.last).contains(&t_ms) && value.abs() <= VALUE_MAX;
+            if !fits {
+                break;
+            }
+            late.push((t_ms, value));
+            previous_ms = t_ms;
+        }
         if late.len() < 2 {
             return 0;
         }
@@ -144,8 +149,11 @@ impl Head {
         is_held: impl Fn() -> bool,
     ) -> bool {
         let span = t_ms - self.first();
-        let stays_open = || may_grow && span < SPAN_MAX_MS && (self.count() > usual.0 || is_held());
-        self.count() > 0 && span >= usual.1 && !stays_open()
+        if self.count() == 0 || span < usual.1 {
+            return false;
+        }
+        let stays_open = may_grow && span < SPAN_MAX_MS && (self.count() > usual.0 || is_held());
+        !stays_open
     }
 
     /// Whether it must be sealed now. Heads that have grown take turns, or all of a client would be sealed together from then on.
@@ -158,8 +166,9 @@ impl Head {
         is_held: impl Fn() -> bool,
     ) -> bool {
         let Some(beyond) = self.count().checked_sub(usual.0) else { return false };
-        let has_turn = beyond == 0 || beyond.wrapping_add(id.0).is_multiple_of(SEAL_SAMPLES / 2);
-        !may_grow || beyond >= SAMPLES_MAX || self.stream().len() >= BYTES_MAX || has_turn && !is_held()
+        let is_at_seal_size = beyond == 0 || beyond.wrapping_add(id.0).is_multiple_of(SEAL_SAMPLES / 2);
+        let is_at_limit = beyond >= SAMPLES_MAX || self.stream().len() >= BYTES_MAX;
+        !may_grow || is_at_limit || is_at_seal_size && !is_held()
     }
 
     /// Whether a head that has just reached its usual size lacks a recent sample. After a short outage, an agent's next request may

@@ -151,6 +151,7 @@ pub(super) struct Dictionary {
     pushed: usize,
     /// How many count for quotas, and how many would if they had not ended.
     counted: usize,
+    /// How many series would count for quotas if none had ended.
     present: usize,
     /// The places of former nodes, by the numbers of their departures, and how many series they have together.
     former: BTreeMap<u64, Arc<str>>,
@@ -297,13 +298,12 @@ impl Dictionary {
         let key = Arc::clone(&entry.key);
         let client = entry.client.clone();
         let change = if is_counted { 1 } else { -1 };
-        let count = |count: &mut usize| *count = count.saturating_add_signed(change);
-        count(&mut self.counted);
+        self.counted = self.counted.saturating_add_signed(change);
         if let Some(of_counter) = self.by_counter.get_mut(&key.counter) {
-            count(&mut of_counter.counted);
+            of_counter.counted = of_counter.counted.saturating_add_signed(change);
         }
         if let Some(of_node) = self.by_node.get_mut(&key.node) {
-            count(&mut of_node.counted);
+            of_node.counted = of_node.counted.saturating_add_signed(change);
             let sharer = client.as_ref().unwrap_or(&key.counter);
             if is_counted {
                 *of_node.shares.entry(Arc::clone(sharer)).or_default() += 1;

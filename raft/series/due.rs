@@ -25,6 +25,20 @@ struct Fan {
     span_ms: i64,
 }
 
+/// The blocks that a merge job will read, and what it will make of them. See [`MergeJob`] for the fields.
+struct DueMerge<'a> {
+    inputs: &'a [Stored],
+    tier: Option<u8>,
+    rolls_up: bool,
+}
+
+impl<'a> DueMerge<'a> {
+    /// Merges blocks of one tier into a block of the next tier.
+    fn into_next_tier(inputs: &'a [Stored]) -> Self {
+        DueMerge { inputs, tier: Some(inputs[0].tier + 1), rolls_up: false }
+    }
+}
+
 impl SeriesStore {
     /// Merged raw blocks have up to 8,640 samples, which is a day with a sample every 10 s. Merged blocks of rollups have a
     /// week of 5 minutes, or half a year of hours. The time spans are limited because a block is only deleted when all of its
@@ -139,9 +153,9 @@ impl SeriesStore {
             && let Some(series) = self.series_mut(id)
         {
             if merge.tier.is_some() {
-                let is_input =
-                    |block: &Stored| merge.inputs().any(|input| input == block.id(id, merge.resolution));
-                series.blocks.change(merge.resolution, |list| list.retain(|block| !is_input(block)));
+                series.blocks.change(merge.resolution, |list| {
+                    list.retain(|block| !merge.inputs().any(|input| input == block.id(id, merge.resolution)));
+                });
             }
             let overlaps = blocks.iter().any(|block| {
                 block.id.resolution > merge.resolution
@@ -208,13 +222,16 @@ impl SeriesStore {
     /// some of those that were not, since nothing else would delete them. A merge may still make them again, and storing a block cancels
     /// its deletion. So the storage must learn of these deletions before it stores another block.
     pub fn take_not_made_again(&mut self) -> Vec<BlockId> {
-        let may_be_made = |(sealed_at, id): &(u64, BlockId)| {
-            *sealed_at > self.durable || self.is_about_to_be_stored(id) || self.merging.contains(&id.series)
-        };
         let from = self.ahead.len().saturating_sub(DELETIONS_MAX);
-        let (ahead, past): (Vec<_>, Vec<_>) = self.ahead[from..].iter().copied().partition(may_be_made);
+        let candidates = self.ahead[from..].iter().copied();
+        let (ahead, past): (Vec<_>, Vec<_>) =
+            candidates.partition(|(sealed_at, id)| self.may_be_made_again(*sealed_at, id));
         self.ahead.splice(from.., ahead);
         past.into_iter().map(|(_, id)| id).filter(|id| !self.is_in_use(id)).collect()
+    }
+
+    fn may_be_made_again(&self, sealed_at: u64, id: &BlockId) -> bool {
+        sealed_at > self.durable || self.is_about_to_be_stored(id) || self.merging.contains(&id.series)
     }
 
     /// Finds the next merge or rollup of a series, if one is due.
@@ -228,43 +245,56 @@ impl SeriesStore {
             let ready = blocks.partition_point(|block| {
                 block.sealed_at <= self.durable && unstored.is_none_or(|start| block.end < start)
             });
-            let job = |inputs: &[Stored], tier, rolls_up| MergeJob {
+            let DueMerge { inputs, tier, rolls_up } =
+                self.due_merge(id, series, resolution, &blocks[..ready])?;
+            Some(MergeJob {
                 series: id,
                 resolution,
                 inputs: inputs.iter().map(|block| block.meta(id, resolution)).collect(),
                 tier,
                 rolls_up,
                 has_edges: self.rolls_up_all,
-            };
-            let blocks = &blocks[..ready];
-            let fan = &self.fan(resolution);
-            if resolution == Resolution::Raw && !self.rolls_up(id) {
-                // Without rollups, only the tier tells which blocks were merged.
-                let fresh = &blocks[blocks.iter().rposition(|block| block.tier > 0).map_or(0, |at| at + 1)..];
-                full_run(fresh, fan).map(|run| job(&fresh[..run], Some(1), false))
-            } else if let Some(coarser) = resolution.coarser() {
-                let rolled = blocks.partition_point(|block| block.end <= series.rolled_to(coarser));
-                let fresh = &blocks[rolled..];
-                let floor = self.floors.of(resolution);
-                // The rollups of several merged blocks might not fit into one.
-                let is_expired = |block: &&Stored| block.end < floor && block.tier == 0;
-                let expired = fresh.iter().take(12).take_while(is_expired).count();
-                if expired > 0 {
-                    return Some(job(&fresh[..within_entries(&fresh[..expired])], None, true));
-                }
-                // The block was merged while its series had no rollups, or its rollup was lost in a crash.
-                if fresh.first().is_some_and(|block| block.tier > 0) {
-                    return Some(job(&fresh[..1], None, true));
-                }
-                if let Some(run) = full_run(fresh, fan) {
-                    return Some(job(&fresh[..run], Some(1), true));
-                }
-                mergeable(&blocks[..rolled], resolution, fan)
-                    .map(|run| job(run, Some(run[0].tier + 1), false))
-            } else {
-                mergeable(blocks, resolution, fan).map(|run| job(run, Some(run[0].tier + 1), false))
-            }
+            })
         })
+    }
+
+    /// Chooses the blocks to merge or to roll up next, among the ready `blocks` of one resolution.
+    fn due_merge<'a>(
+        &self,
+        id: SeriesId,
+        series: &Series,
+        resolution: Resolution,
+        blocks: &'a [Stored],
+    ) -> Option<DueMerge<'a>> {
+        let fan = &self.fan(resolution);
+        if resolution == Resolution::Raw && !self.rolls_up(id) {
+            // Without rollups, only the tier shows which blocks were merged.
+            let fresh = &blocks[blocks.iter().rposition(|block| block.tier > 0).map_or(0, |at| at + 1)..];
+            let run = full_run(fresh, fan)?;
+            return Some(DueMerge { inputs: &fresh[..run], tier: Some(1), rolls_up: false });
+        }
+        let Some(coarser) = resolution.coarser() else {
+            return mergeable(blocks, resolution, fan).map(DueMerge::into_next_tier);
+        };
+        let rolled = blocks.partition_point(|block| block.end <= series.rolled_to(coarser));
+        let fresh = &blocks[rolled..];
+        let floor = self.floors.of(resolution);
+        // Expired blocks are rolled up without a merge. Only those of tier 0 share a job, because the rollups of several
+        // merged blocks might not fit into one block.
+        let expired = fresh.iter().take(12).take_while(|block| block.end < floor && block.tier == 0).count();
+        if expired > 0 {
+            let inputs = &fresh[..within_entries(&fresh[..expired])];
+            return Some(DueMerge { inputs, tier: None, rolls_up: true });
+        }
+        // A merged block is rolled up alone. It was merged while its series had no rollups, or its rollup was lost in a
+        // crash.
+        if fresh.first().is_some_and(|block| block.tier > 0) {
+            return Some(DueMerge { inputs: &fresh[..1], tier: None, rolls_up: true });
+        }
+        if let Some(run) = full_run(fresh, fan) {
+            return Some(DueMerge { inputs: &fresh[..run], tier: Some(1), rolls_up: true });
+        }
+        mergeable(&blocks[..rolled], resolution, fan).map(DueMerge::into_next_tier)
     }
 }
 

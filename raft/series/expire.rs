@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use super::block_index::Stored;
 use super::dictionary::Entry;
 use super::record::SEAL_SPAN_MS;
 use super::sample::At;
@@ -122,15 +121,11 @@ impl SeriesStore {
     /// called when a command is applied.
     pub fn set_future_aside(&mut self, at: At, from: SeriesId) -> (Vec<SetAside>, Option<SeriesId>) {
         let latest = at.now_ms.saturating_add(2 * FUTURE_MS);
-        let is_ahead = |id: &SeriesId| {
-            self.series(*id).is_some_and(|series| series.last > latest)
-                && self.key(*id).is_some_and(|key| !key.is_set_aside())
-                && !self.is_former(*id)
-        };
         let mut looked_at: Vec<SeriesId> = self.dictionary.ids_from(from).take(LOOKED_AT_MAX + 1).collect();
         let mut next = if looked_at.len() > LOOKED_AT_MAX { looked_at.pop() } else { None };
         rows_touched(looked_at.len() as u64);
-        let mut ids: Vec<SeriesId> = looked_at.into_iter().filter(is_ahead).take(SET_ASIDE_MAX + 1).collect();
+        let ahead = looked_at.into_iter().filter(|id| self.is_ahead_of(*id, latest));
+        let mut ids: Vec<SeriesId> = ahead.take(SET_ASIDE_MAX + 1).collect();
         if ids.len() > SET_ASIDE_MAX {
             next = ids.pop();
         }
@@ -150,6 +145,13 @@ impl SeriesStore {
         (renamed, next)
     }
 
+    /// Whether a series that still takes samples has one after `latest_ms`.
+    fn is_ahead_of(&self, id: SeriesId, latest_ms: i64) -> bool {
+        self.series(id).is_some_and(|series| series.last > latest_ms)
+            && self.key(id).is_some_and(|key| !key.is_set_aside())
+            && !self.is_former(id)
+    }
+
     /// Removes a series, and gives its key to a new one without samples.
     pub fn begin_anew(&mut self, at: At, id: SeriesId) -> Option<SeriesId> {
         let Entry { key, client, .. } = self.dictionary.entry(id).cloned()?;
@@ -159,7 +161,6 @@ impl SeriesStore {
 
     fn expire_blocks(&mut self, id: SeriesId) -> usize {
         let floors = self.floors;
-        let is_old = |resolution: Resolution, block: &Stored| block.end < floors.of(resolution);
         let any_old = self.series(id).is_some_and(|series| {
             Resolution::ALL
                 .iter()
@@ -184,11 +185,12 @@ impl SeriesStore {
         // The finest resolution first, because the coarser blocks tell up to where the finer ones are rolled up.
         for resolution in Resolution::ALL {
             let at = resolution.index();
-            let old = |block: &Stored| is_old(resolution, block);
+            let floor = floors.of(resolution);
             series.blocks.change(resolution, |list| {
-                let count = list.iter().take_while(|block| old(block) && block.end <= rolled[at]).count();
+                let count =
+                    list.iter().take_while(|block| block.end < floor && block.end <= rolled[at]).count();
                 gone.extend(list.drain(..count).map(|block| block.id(id, resolution)));
-                due |= list.first().is_some_and(old);
+                due |= list.first().is_some_and(|block| block.end < floor);
             });
         }
         if due {

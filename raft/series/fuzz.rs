@@ -98,37 +98,37 @@ pub fn seeds() -> Vec<Vec<u8>> {
     use super::rollup::of_samples;
     use super::{Resolution, SeriesId};
     let start = 1_700_000_000_000;
-    let samples = |value: fn(i64) -> f64, jitter: i64| Samples {
-        times: (0..100).map(|i| start + i * 10_000 + i % 3 * jitter).collect(),
-        values: (0..100).map(value).collect(),
-    };
     let mut out = Vec::new();
-    let mut put = |block: Block| {
-        let fields = [&block.bytes[1..2], &block.bytes[6..]].concat();
-        out.push([&block.meta.id.key()[..], &fields].concat());
-    };
     for samples in [
-        samples(|i| (i % 7) as f64 / 4.0, 0),
-        samples(|i| (i * i * 1_000) as f64, 17),
-        samples(|i| (i as f64).sin(), 1),
-        samples(|_| 1.0, 0),
+        seed_samples(start, |i| (i % 7) as f64 / 4.0, 0),
+        seed_samples(start, |i| (i * i * 1_000) as f64, 17),
+        seed_samples(start, |i| (i as f64).sin(), 1),
+        seed_samples(start, |_| 1.0, 0),
     ] {
         let end = *samples.times.last().unwrap();
-        let meta = |resolution, count: usize| BlockMeta {
-            id: BlockId { resolution, tier: 0, series: SeriesId(7), start },
-            end,
-            count: count as u32,
-            sealed_at: 9,
-            digest: fold(samples.hash()),
-            bytes: 0,
-        };
+        let id = BlockId { resolution: Resolution::Raw, tier: 0, series: SeriesId(7), start };
+        let meta = BlockMeta { id, end, count: 100, sealed_at: 9, digest: fold(samples.hash()), bytes: 0 };
         for packed in [pack(start, &samples), vec![0; 60_000]] {
             let (codec, payload) = encode_samples(start, &samples, packed);
-            put(Block::assemble(meta(Resolution::Raw, 100), codec, &payload).unwrap());
+            out.push(seed_of(&Block::assemble(meta, codec, &payload).unwrap()));
         }
         let rollups = of_samples(&samples.times, &samples.values, 300_000);
         let payload = encode_rollups(start, 300_000, &rollups);
-        put(Block::assemble(meta(Resolution::FiveMinutes, rollups.len()), Codec::Rollups, &payload).unwrap());
+        let id = BlockId { resolution: Resolution::FiveMinutes, ..id };
+        let meta = BlockMeta { id, count: rollups.len() as u32, ..meta };
+        out.push(seed_of(&Block::assemble(meta, Codec::Rollups, &payload).unwrap()));
     }
     out
+}
+
+fn seed_samples(start: i64, value: fn(i64) -> f64, jitter: i64) -> Samples {
+    Samples {
+        times: (0..100).map(|i| start + i * 10_000 + i % 3 * jitter).collect(),
+        values: (0..100).map(value).collect(),
+    }
+}
+
+/// The key of a block, and its bytes without the version and the checksum.
+fn seed_of(block: &Block) -> Vec<u8> {
+    [&block.meta.id.key()[..], &block.bytes[1..2], &block.bytes[6..]].concat()
 }

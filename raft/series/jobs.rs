@@ -240,38 +240,31 @@ impl MergeJob {
             return Ok(Vec::new());
         };
         let sealed_at = self.inputs.iter().map(|input| input.sealed_at).max().unwrap_or_default();
-        let meta = |resolution, tier, count: usize, hash| BlockMeta {
-            id: BlockId { resolution, tier, series: self.series, start: first.id.start },
-            end: last.end,
-            count: count as u32,
-            sealed_at,
-            digest: fold(hash),
-            bytes: 0,
-        };
+        let id = BlockId { resolution: self.resolution, tier: 0, series: self.series, start: first.id.start };
+        let meta = BlockMeta { id, end: last.end, count: 0, sealed_at, digest: 0, bytes: 0 };
         let coarser = if self.rolls_up { self.resolution.coarser() } else { None };
+        let coarser_meta = coarser.map(|resolution| BlockMeta { id: BlockId { resolution, ..id }, ..meta });
+        let merged_meta = self.tier.map(|tier| BlockMeta { id: BlockId { tier, ..id }, ..meta });
         let mut blocks = Vec::new();
         // The coarser block comes first. If the peer crashes when only this one is stored, its inputs count as rolled up,
         // and no data is missing.
         if self.resolution == Resolution::Raw {
             let samples = read_samples(&self.inputs, source)?;
-            if let Some(coarser) = coarser {
-                let rollups = Rollups::of_samples(&samples, coarser.width_ms(), self.has_edges);
-                blocks.push(rollups.into_block(meta(coarser, 0, 0, 0))?);
+            if let Some(meta) = coarser_meta {
+                let rollups = Rollups::of_samples(&samples, meta.id.resolution.width_ms(), self.has_edges);
+                blocks.push(rollups.into_block(meta)?);
             }
-            if let Some(tier) = self.tier {
+            if let Some(meta) = merged_meta {
                 let packed = pack(first.id.start, &samples);
                 let (codec, payload) = encode_samples(first.id.start, &samples, packed);
-                let meta = meta(Resolution::Raw, tier, samples.times.len(), samples.hash());
+                let meta =
+                    BlockMeta { count: samples.times.len() as u32, digest: fold(samples.hash()), ..meta };
                 blocks.push(Block::assemble(meta, codec, &payload)?);
             }
         } else {
             let rollups = read_rollups(&self.inputs, source)?;
-            if let Some(coarser) = coarser {
-                blocks.push(rollups.widened(coarser.width_ms()).into_block(meta(coarser, 0, 0, 0))?);
-            }
-            if let Some(tier) = self.tier {
-                let merged = rollups.widened(self.resolution.width_ms());
-                blocks.push(merged.into_block(meta(self.resolution, tier, 0, 0))?);
+            for meta in [coarser_meta, merged_meta].into_iter().flatten() {
+                blocks.push(rollups.widened(meta.id.resolution.width_ms()).into_block(meta)?);
             }
         }
         Ok(blocks)

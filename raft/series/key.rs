@@ -226,10 +226,12 @@ impl<'a> KeyRef<'a> {
     #[inline]
     fn pushed_labels(self) -> Option<LabelsRef<'a>> {
         let labels = LabelsRef::of_packed(self.instance?.strip_prefix(MARK)?);
-        // A plain instance may be any text, and must not pass for labels that the key or the owner has.
-        let is_free = |(name, _)| ![NAME, "jvm", "node", "cluster"].contains(&name);
-        (!labels.packed().is_empty() && labels.is_well_formed() && labels.iter().all(is_free))
-            .then_some(labels)
+        // A plain instance may be any text. It is read as labels only if these are valid, and none of them would replace a
+        // label of the key or of the owner.
+        let are_valid = !labels.packed().is_empty()
+            && labels.is_well_formed()
+            && labels.iter().all(|(name, _)| ![NAME, "jvm", "node", "cluster"].contains(&name));
+        are_valid.then_some(labels)
     }
 
     /// A key with its own copies of the names. [`super::SeriesStore::intern`] shares equal names instead.

@@ -34,12 +34,12 @@ impl SeriesStore {
         let mut dictionary = Vec::new();
         let mut heads = BTreeMap::new();
         for (key, value) in rows {
-            let what = || format!("the series row {key:02x?}");
-            let payload = open_row(&what(), &value)?;
-            let unknown = || Error::corrupt(what(), "its key is unknown");
+            let what = format!("the series row {key:02x?}");
+            let payload = open_row(&what, &value)?;
+            let unknown = || Error::corrupt(&what, "its key is unknown");
             match (key.first(), key.len()) {
                 (Some(&INFO_PREFIX), 1) => {
-                    store.load_global(payload).map_err(|bad| Error::corrupt(what(), bad.0))?;
+                    store.load_global(payload).map_err(|bad| Error::corrupt(&what, bad.0))?;
                 }
                 (Some(&DICTIONARY_PREFIX), 5) => {
                     dictionary.push((number(&key[1..]).ok_or_else(unknown)?, payload.to_vec()));

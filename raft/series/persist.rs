@@ -157,11 +157,13 @@ impl Group {
             self.gone.clear();
             return;
         }
-        let told: u32 = self.rows.iter().sum();
+        let written: u32 = self.rows.iter().sum();
         let live: usize = self.slots.iter().flatten().map(|series| 64 + series.head.stream().len()).sum();
-        // Groups take turns, or one checkpoint would hold a copy of all heads.
-        let turn = number as usize % 4;
-        let afresh = self.rows.len() + turn >= ROWS_MAX || told as usize > 2 * live + live * turn / 4 + 4096;
+        // The limits differ between groups, so that they are rewritten at different checkpoints. Otherwise one checkpoint
+        // would hold a copy of all heads.
+        let stagger = number as usize % 4;
+        let has_too_many_rows = self.rows.len() + stagger >= ROWS_MAX;
+        let afresh = has_too_many_rows || written as usize > 2 * live + live * stagger / 4 + 4096;
         let mut log = Log::default();
         let mut part = Vec::new();
         if afresh {

@@ -149,8 +149,7 @@ impl SeriesStore {
         self.keep_for_views(at);
         let drain = self.views.drain;
         let hashes = self.views.hashes;
-        let new = || Box::new(Group { drain, hashes, ..Group::new() });
-        let group = self.groups[at].get_or_insert_with(new);
+        let group = self.groups[at].get_or_insert_with(|| Box::new(Group { drain, hashes, ..Group::new() }));
         (group.changed, group.unhashed) = (true, true);
         group.slots[id.0 as usize % GROUP] = Some(Box::new(series));
     }
@@ -365,8 +364,8 @@ impl SeriesStore {
         self.accepted += 1;
         self.oldest_ms = self.oldest_ms.map(|oldest| oldest.min(t_ms));
         self.open_samples += 1;
-        let is_held = || is_held() || series.is_labelled && series.head.awaits_sample(usual);
-        if series.head.is_full(id, usual, self.rolls_up_all, is_held) {
+        let stays_open = || is_held() || series.is_labelled && series.head.awaits_sample(usual);
+        if series.head.is_full(id, usual, self.rolls_up_all, stays_open) {
             self.seal(at.index, id);
         } else if series.is_counted == series.has_ended() {
             self.recount(id);
@@ -430,10 +429,8 @@ impl SeriesStore {
     pub fn window(&self, id: SeriesId, from: i64, to: i64) -> Vec<(i64, f64)> {
         let Some(series) = self.series(id) else { return Vec::new() };
         let Samples { times, values } = series.recent(from, to);
-        let is_shown = |&(time, value): &(i64, f64)| {
-            (from..to).contains(&time) && (series.is_labelled || !is_stale(value))
-        };
-        times.into_iter().zip(values).filter(is_shown).collect()
+        let in_range = times.into_iter().zip(values).filter(|(time, _)| (from..to).contains(time));
+        in_range.filter(|(_, value)| series.is_labelled || !is_stale(*value)).collect()
     }
 
     /// Removes a series and all its data. Returns whether it existed.

@@ -266,10 +266,12 @@ pub(crate) fn decode_samples(
 
 /// Encodes the payload of a block of rollups. `start` is the time of the first sample in them.
 pub(crate) fn encode_rollups(start: i64, width: i64, rollups: &[Rollup]) -> Vec<u8> {
-    let of = |field: fn(&Rollup) -> f64| rollups.iter().map(field);
     let starts: Vec<i64> = rollups.iter().map(|rollup| rollup.start / width).collect();
     let counts: Vec<u32> = rollups.iter().map(|rollup| rollup.count).collect();
-    let values: Vec<f64> = of(|r| r.min).chain(of(|r| r.max)).chain(of(|r| r.sum)).collect();
+    let minima = rollups.iter().map(|rollup| rollup.min);
+    let maxima = rollups.iter().map(|rollup| rollup.max);
+    let sums = rollups.iter().map(|rollup| rollup.sum);
+    let values: Vec<f64> = minima.chain(maxima).chain(sums).collect();
     let mut ints = vec![0i64; values.len()];
     let form = Form::choose(&values, Form::NONE, &mut ints);
     let mut out = Vec::new();
@@ -360,17 +362,16 @@ fn take_starts(block: &Opened<'_>, reader: &mut Reader<'_>) -> Result<Vec<i64>, 
     let width = block.meta.id.resolution.width_ms();
     let starts = match times(reader, block.meta.id.start / width, block.meta.count as usize)? {
         Column::Each(starts) => starts,
-        Column::Runs(runs) => {
-            let run = |(first, step, length): (i64, i64, usize)| {
-                (0..length as i64).map(move |i| first.wrapping_add(step.wrapping_mul(i)))
-            };
-            runs.into_iter().flat_map(run).collect()
-        }
+        Column::Runs(runs) => runs.into_iter().flat_map(times_of_run).collect(),
     };
     if !starts.iter().all(|start| (0..=TIME_MAX / width).contains(start)) {
         return Err(Bad("a rollup begins at an impossible time"));
     }
     Ok(starts)
+}
+
+fn times_of_run((first, step, length): (i64, i64, usize)) -> impl Iterator<Item = i64> {
+    (0..length as i64).map(move |i| first.wrapping_add(step.wrapping_mul(i)))
 }
 
 /// Appends the rollups of a block to `out`, and returns what follows them.
@@ -381,13 +382,6 @@ fn take_rollups<'a>(block: &Opened<'a>, out: &mut Vec<Rollup>) -> Result<Reader<
     let starts = take_starts(block, &mut reader)?;
     let counts: Vec<u32> = column(&mut reader, count)?;
     let form = Form { decimals: reader.u8()?, shift: reader.u8()? }.check()?;
-    let rollup = |i: usize, [min, max, sum]: [f64; 3]| Rollup {
-        start: starts[i].wrapping_mul(width),
-        min,
-        max,
-        sum,
-        count: counts[i],
-    };
     if form.is_decimal() {
         let least: Vec<i64> = column(&mut reader, count)?;
         let spread: Vec<i64> = column(&mut reader, count)?;
@@ -397,13 +391,20 @@ fn take_rollups<'a>(block: &Opened<'a>, out: &mut Vec<Rollup>) -> Result<Reader<
             let sum = rest[i].wrapping_add(middle.wrapping_mul(i64::from(counts[i])));
             let mut values = [0.0; 3];
             form.values(&[least[i], least[i].wrapping_add(spread[i]), sum], &mut values);
-            rollup(i, values)
+            let [min, max, sum] = values;
+            Rollup { start: starts[i].wrapping_mul(width), min, max, sum, count: counts[i] }
         }));
     } else {
         let min: Vec<f64> = column(&mut reader, count)?;
         let max: Vec<f64> = column(&mut reader, count)?;
         let sum: Vec<f64> = column(&mut reader, count)?;
-        out.extend((0..count).map(|i| rollup(i, [min[i], max[i], sum[i]])));
+        out.extend((0..count).map(|i| Rollup {
+            start: starts[i].wrapping_mul(width),
+            min: min[i],
+            max: max[i],
+            sum: sum[i],
+            count: counts[i],
+        }));
     }
     Ok(reader)
 }

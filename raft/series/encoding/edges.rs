@@ -31,15 +31,9 @@ pub(crate) fn encode_edges(width: i64, rollups: &[Rollup], edges: &[Option<Edges
             flags.push(0);
             continue;
         };
-        let mut place = |value: f64| match value.to_bits() {
-            bits if bits == rollup.min.to_bits() => IS_MIN,
-            bits if bits == rollup.max.to_bits() => IS_MAX,
-            _ => {
-                others.push(value);
-                IS_OTHER
-            }
-        };
-        let places = place(edges.first.1) << FIRST_SHIFT | place(edges.last.1) << LAST_SHIFT;
+        let first = encode_value(rollup, edges.first.1, &mut others);
+        let last = encode_value(rollup, edges.last.1, &mut others);
+        let places = first << FIRST_SHIFT | last << LAST_SHIFT;
         let ended = if edges.has_ended { HAS_ENDED } else { 0 };
         let resets = edges.with_resets.map_or(0, |_| HAS_RESETS);
         flags.push(HAS_EDGES | ended | resets | places);
@@ -52,6 +46,28 @@ pub(crate) fn encode_edges(width: i64, rollups: &[Rollup], edges: &[Option<Edges
         .filter(|numbers| !numbers.is_empty())
         .for_each(|numbers| put_column(out, numbers));
     [others, increases].iter().for_each(|values| put_values(out, values));
+}
+
+/// Returns the two bits for a first or last value. Appends the value to `others` unless it is the minimum or the maximum.
+fn encode_value(rollup: &Rollup, value: f64, others: &mut Vec<f64>) -> u32 {
+    match value.to_bits() {
+        bits if bits == rollup.min.to_bits() => IS_MIN,
+        bits if bits == rollup.max.to_bits() => IS_MAX,
+        _ => {
+            others.push(value);
+            IS_OTHER
+        }
+    }
+}
+
+/// The inverse of [`encode_value`]. Only the two lowest `bits` count.
+#[inline]
+fn decode_value(rollup: &Rollup, bits: u32, others: &mut impl Iterator<Item = f64>) -> f64 {
+    match bits & 3 {
+        IS_OTHER => others.next().unwrap_or_default(),
+        IS_MIN => rollup.min,
+        _ => rollup.max,
+    }
 }
 
 fn put_values(out: &mut Vec<u8>, values: &[f64]) {
@@ -68,6 +84,10 @@ fn values(reader: &mut Reader<'_>, count: usize) -> Result<Vec<f64>, Bad> {
     if count == 0 { Ok(Vec::new()) } else { columns::values(reader, count) }
 }
 
+fn offsets(reader: &mut Reader<'_>, count: usize) -> Result<Vec<u32>, Bad> {
+    if count == 0 { Ok(Vec::new()) } else { column(reader, count) }
+}
+
 /// Passes on each of the rollups with its edges.
 #[inline]
 pub(crate) fn decode_edges(
@@ -77,30 +97,24 @@ pub(crate) fn decode_edges(
     mut take: impl FnMut(&Rollup, Option<Edges>),
 ) -> Result<(), Bad> {
     let flags: Vec<u32> = column(reader, rollups.len())?;
-    let count =
-        |is: fn(u32) -> bool| flags.iter().filter(|bits| *bits & HAS_EDGES != 0 && is(**bits)).count();
-    let mut times = || match count(|_| true) {
-        0 => Ok(Vec::new().into_iter()),
-        known => column::<u32>(reader, known).map(Vec::into_iter),
-    };
-    let mut after = times()?;
-    let mut before = times()?;
-    let others =
-        count(|bits| bits >> FIRST_SHIFT & 3 == IS_OTHER) + count(|bits| bits >> LAST_SHIFT & 3 == IS_OTHER);
-    let mut others = values(reader, others)?.into_iter();
-    let mut increases = values(reader, count(|bits| bits & HAS_RESETS != 0))?.into_iter();
+    let with_edges = flags.iter().copied().filter(|bits| bits & HAS_EDGES != 0);
+    let edge_count = with_edges.clone().count();
+    let other_firsts = with_edges.clone().filter(|bits| bits >> FIRST_SHIFT & 3 == IS_OTHER).count();
+    let other_lasts = with_edges.clone().filter(|bits| bits >> LAST_SHIFT & 3 == IS_OTHER).count();
+    let reset_count = with_edges.filter(|bits| bits & HAS_RESETS != 0).count();
+    let mut after = offsets(reader, edge_count)?.into_iter();
+    let mut before = offsets(reader, edge_count)?.into_iter();
+    let mut others = values(reader, other_firsts + other_lasts)?.into_iter();
+    let mut increases = values(reader, reset_count)?.into_iter();
     for (rollup, flags) in rollups.iter().zip(&flags) {
         if flags & HAS_EDGES == 0 {
             take(rollup, None);
             continue;
         }
-        let mut value = |shift: u32| match flags >> shift & 3 {
-            IS_OTHER => others.next().unwrap_or_default(),
-            IS_MIN => rollup.min,
-            _ => rollup.max,
-        };
-        let first = (rollup.start + i64::from(after.next().unwrap_or_default()), value(FIRST_SHIFT));
-        let last = (rollup.start + width - i64::from(before.next().unwrap_or_default()), value(LAST_SHIFT));
+        let first_value = decode_value(rollup, flags >> FIRST_SHIFT, &mut others);
+        let last_value = decode_value(rollup, flags >> LAST_SHIFT, &mut others);
+        let first = (rollup.start + i64::from(after.next().unwrap_or_default()), first_value);
+        let last = (rollup.start + width - i64::from(before.next().unwrap_or_default()), last_value);
         if first.0 > last.0 {
             return Err(Bad("a rollup ends before it begins"));
         }

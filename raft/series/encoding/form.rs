@@ -44,15 +44,13 @@ impl Form {
     pub(crate) fn values(self, ints: &[i64], values: &mut [f64]) {
         let shift = u32::from(self.shift & 63);
         let pairs = values.iter_mut().zip(ints);
-        // Unlike a cast, this converts several numbers with one instruction. Decimals are below `INTEGER_MAX`.
-        let float = |int: i64| f64::from_bits(MAGIC.to_bits().wrapping_add_signed(int << shift)) - MAGIC;
         if self.decimals == BITS {
             pairs.for_each(|(value, &int)| *value = f64::from_bits((int << shift) as u64));
         } else if self.decimals == 0 {
-            pairs.for_each(|(value, &int)| *value = float(int));
+            pairs.for_each(|(value, &int)| *value = to_float(int << shift));
         } else {
             let power = POWERS[usize::from(self.decimals).min(POWERS.len() - 1)];
-            pairs.for_each(|(value, &int)| *value = float(int) / power);
+            pairs.for_each(|(value, &int)| *value = to_float(int << shift) / power);
         }
     }
 
@@ -87,6 +85,13 @@ impl Form {
         }
         Self { decimals, shift }
     }
+}
+
+/// Converts an integer whose magnitude is below [`INTEGER_MAX`]. Unlike with a cast, the compiler can convert several
+/// numbers with one instruction.
+#[inline]
+fn to_float(int: i64) -> f64 {
+    f64::from_bits(MAGIC.to_bits().wrapping_add_signed(int)) - MAGIC
 }
 
 /// Fills `ints` with `values * 10^decimals`. Returns whether all values can be restored exactly from their integers.

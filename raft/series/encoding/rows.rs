@@ -133,13 +133,14 @@ pub fn pack_columns(rows: &[SampleRow]) -> Vec<u8> {
 /// # Errors
 /// The reason why the bytes are not at most `rows_max` rows.
 pub fn unpack_columns(bytes: &[u8], rows_max: usize) -> Result<Vec<SampleRow>, &'static str> {
-    let unpack = |mut from: Reader<'_>| {
-        let count = from.at_most(rows_max)?;
-        let columns = [from.bytes()?, from.bytes()?, from.bytes()?];
-        from.finish()?;
-        read(count, columns.map(Reader::new))
-    };
-    unpack(Reader::new(bytes)).map_err(|Bad(why)| why)
+    read_columns(Reader::new(bytes), rows_max).map_err(|Bad(why)| why)
+}
+
+fn read_columns(mut from: Reader<'_>, rows_max: usize) -> Result<Vec<SampleRow>, Bad> {
+    let count = from.at_most(rows_max)?;
+    let columns = [from.bytes()?, from.bytes()?, from.bytes()?];
+    from.finish()?;
+    read(count, columns.map(Reader::new))
 }
 
 /// Serializes rows in this encoding. For `#[serde(with)]`.

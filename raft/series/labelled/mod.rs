@@ -73,18 +73,22 @@ pub fn read_set(text: &str) -> (&str, LabelsRef<'_>) {
 pub fn is_well_formed(key: &SeriesKey) -> bool {
     let (Some(target), Some(set)) = (key.jvm.as_deref(), key.instance.as_deref()) else { return false };
     let (metric, others) = read_set(set);
-    let may_have = |name: &str| match name {
-        "node" | "cluster" => key.node.is_empty(),
-        name => TARGET_LABELS.contains(&name),
-    };
     is_target(target)
         && target.len() <= TARGET_BYTES_MAX
         && read_target(target).is_well_formed()
-        && read_target(target).iter().all(|(name, _)| may_have(name))
+        && read_target(target).iter().all(|(name, _)| target_may_have(key, name))
         && (metric.len() + 1..=SET_BYTES_MAX).contains(&set.len())
         && !metric.is_empty()
         && others.is_well_formed()
         && others.iter().all(|(name, _)| name != NAME && !TARGET_LABELS.contains(&name))
+}
+
+/// Whether the target of a key may have a label. Only a series without a node may store `node` and `cluster`.
+fn target_may_have(key: &SeriesKey, label: &str) -> bool {
+    match label {
+        "node" | "cluster" => key.node.is_empty(),
+        label => TARGET_LABELS.contains(&label),
+    }
 }
 
 /// Finds the series of one target.
@@ -132,13 +136,15 @@ impl SeriesStore {
         after: Option<&str>,
     ) -> impl Iterator<Item = (&Arc<str>, SeriesId)> + use<'_> {
         let key = KeyRef::of_target(target);
-        let is_wanted = |(set, id): &(&Arc<str>, SeriesId)| {
-            metric.is_none_or(|metric| metric == read_set(set).0)
-                && after.is_none_or(|after| ***set > *after)
-                && self.key(*id).is_some_and(|key| !key.is_set_aside())
-        };
-        let all = self.dictionary.sets(key).into_iter().flatten().map(|(set, id)| (set, *id));
-        let mut wanted: Vec<_> = all.filter(is_wanted).collect();
+        let mut wanted = Vec::new();
+        for (set, &id) in self.dictionary.sets(key).into_iter().flatten() {
+            let is_wanted = metric.is_none_or(|metric| metric == read_set(set).0)
+                && after.is_none_or(|after| **set > *after)
+                && self.key(id).is_some_and(|key| !key.is_set_aside());
+            if is_wanted {
+                wanted.push((set, id));
+            }
+        }
         wanted.sort_unstable();
         wanted.into_iter()
     }

@@ -68,9 +68,6 @@ impl Run<'_> {
         let empty = vec![Cell::default(); ((plan.to - plan.from) / step) as usize];
         let mut across = plan.across.map(|agg| (agg, empty.clone()));
         let mut steps = Steps { plan, step, cells: empty, growth: None };
-        let points = |cells: &[Cell], agg| -> Vec<_> {
-            values(cells, agg).map(|(at, value)| (plan.from + at as i64 * step, value)).collect()
-        };
         for series in &plan.series {
             steps.cells.fill(Cell::default());
             for source in &series.sources {
@@ -82,13 +79,13 @@ impl Run<'_> {
                 Some((agg, all)) => {
                     values(&steps.cells, plan.agg).for_each(|(at, value)| all[at].add(*agg, &[value]))
                 }
-                None => self
-                    .result
-                    .rows
-                    .push(Row { key: series.key.clone(), points: points(&steps.cells, plan.agg) }),
+                None => {
+                    let points = steps.points(&steps.cells, plan.agg);
+                    self.result.rows.push(Row { key: series.key.clone(), points });
+                }
             }
         }
-        self.result.rows.extend(across.map(|(agg, all)| Row { key: None, points: points(&all, agg) }));
+        self.result.rows.extend(across.map(|(agg, all)| Row { key: None, points: steps.points(&all, agg) }));
         self.result.rows.retain(|row| !row.points.is_empty());
         Ok(())
     }
@@ -182,6 +179,11 @@ impl Steps<'_> {
         ((time - self.plan.from) / self.step) as usize
     }
 
+    /// The start time and the value of each cell that has samples.
+    fn points(&self, cells: &[Cell], agg: Agg) -> Vec<(i64, f64)> {
+        values(cells, agg).map(|(at, value)| (self.plan.from + at as i64 * self.step, value)).collect()
+    }
+
     fn add_samples(&mut self, mut times: &[i64], mut values: &[f64]) {
         if self.plan.agg == Agg::Rate {
             return times.iter().zip(values).for_each(|(time, value)| self.grow_to((*time, *value)));
@@ -207,10 +209,9 @@ impl Steps<'_> {
                 self.grow(at, Point { time: rollup.start + width, value: rollup.max, rolled_up: true })
             }
             (Agg::Rate, Some(edges)) => {
-                let point = |(time, value)| Point { time, value, rolled_up: false };
-                self.grow(at, point(edges.first));
+                self.grow(at, Point::of_sample(edges.first));
                 if let Some((_, growth)) = &mut self.growth {
-                    growth.skip_to(point(edges.last), edges.increase(), rollup.count - 1);
+                    growth.skip_to(Point::of_sample(edges.last), edges.increase(), rollup.count - 1);
                 }
             }
             (agg, _) => {
@@ -222,7 +223,7 @@ impl Steps<'_> {
     }
 
     fn grow_to(&mut self, (time, value): (i64, f64)) {
-        self.grow(self.position(time), Point { time, value, rolled_up: false });
+        self.grow(self.position(time), Point::of_sample((time, value)));
     }
 
     fn grow(&mut self, step: usize, point: Point) {

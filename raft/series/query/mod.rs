@@ -46,9 +46,11 @@ pub struct Selector {
 
 impl Selector {
     pub(super) fn matches(&self, key: &SeriesKey) -> bool {
-        let fits =
-            |wanted: &Option<String>, found: Option<&str>| wanted.is_none() || wanted.as_deref() == found;
-        fits(&self.jvm, key.jvm.as_deref()) && fits(&self.instance, key.parts().instance_text().as_deref())
+        self.jvm.as_deref().is_none_or(|jvm| key.jvm.as_deref() == Some(jvm))
+            && self
+                .instance
+                .as_deref()
+                .is_none_or(|instance| key.parts().instance_text().as_deref() == Some(instance))
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::{Agg, Limits, Query};
+use super::{Agg, Limits, Query, Selector};
 use crate::head::Head;
 use crate::record::{Sealed, Series};
 use crate::store::{PREFETCHED, SeriesStore};
@@ -87,6 +87,15 @@ fn limit(limit: &'static str, max: u64, asked: u64, hint: &'static str) -> Resul
     if asked > max { Err(Error::Limit { limit, max, asked, hint }) } else { Ok(()) }
 }
 
+fn check_series_count(count: usize, limits: &Limits) -> Result<(), Error> {
+    limit(
+        "the number of series in a query",
+        limits.series as u64,
+        count as u64,
+        "name the nodes or the instance, or ask for a shorter range if nodes come and go",
+    )
+}
+
 impl SeriesStore {
     /// Plans a query. It copies nothing but the heads of the matching series, which takes about 1 µs each.
     ///
@@ -97,13 +106,8 @@ impl SeriesStore {
         let ids = self.select(query, limits, from, to)?;
         if let Some(step) = query.step {
             let steps = ((to - from) / step) as u64;
-            // A former node has points only in the steps of its own time.
-            let steps_of = |id: &SeriesId| match self.span_if_former(*id) {
-                Some((first, last)) => steps.min(((last.min(to) - first.max(from)) / step + 2) as u64),
-                None => steps,
-            };
             let points_of_rows = if query.across.is_none() {
-                ids.iter().map(steps_of).fold(0, u64::saturating_add)
+                ids.iter().map(|id| self.points_max(*id, from, to, step)).fold(0, u64::saturating_add)
             } else {
                 0
             };
@@ -146,6 +150,15 @@ impl SeriesStore {
         Ok(plan)
     }
 
+    /// The most points that a series can have in `from..to`. A former node has points only in the steps in which it existed.
+    fn points_max(&self, id: SeriesId, from: i64, to: i64, step: i64) -> u64 {
+        let steps = ((to - from) / step) as u64;
+        match self.span_if_former(id) {
+            Some((first, last)) => steps.min(((last.min(to) - first.max(from)) / step + 2) as u64),
+            None => steps,
+        }
+    }
+
     /// For the series of a former node, the times of its first and its last stored value.
     fn span_if_former(&self, id: SeriesId) -> Option<(i64, i64)> {
         if !self.is_former(id) {
@@ -164,35 +177,34 @@ impl SeriesStore {
     fn select(&self, query: &Query, limits: &Limits, from: i64, to: i64) -> Result<Vec<SeriesId>, Error> {
         let selector = &query.selector;
         let mut ids = Vec::new();
-        let takes_all = selector.jvm.is_none() && selector.instance.is_none();
-        let mut take = |found: &mut dyn Iterator<Item = SeriesId>| {
-            // Their values need not be finite, so they can't be combined in steps.
-            let found = found.filter(|&id| !self.is_labelled(id));
-            let found =
-                found.filter(|&id| takes_all || self.key(id).is_some_and(|key| selector.matches(key)));
-            let is_in_range = |(first, last)| first < to && last >= from;
-            ids.extend(found.filter(|&id| self.span_if_former(id).is_none_or(is_in_range)));
-            limit(
-                "the number of series in a query",
-                limits.series as u64,
-                ids.len() as u64,
-                "name the nodes or the instance, or ask for a shorter range if nodes come and go",
-            )
-        };
         match &selector.nodes {
-            None => take(&mut self.dictionary.of_counter(&selector.counter))?,
+            None => {
+                let found = self.dictionary.of_counter(&selector.counter);
+                ids.extend(found.filter(|&id| self.is_selected(id, selector, from, to)));
+                check_series_count(ids.len(), limits)?;
+            }
             Some(nodes) => {
                 for some in nodes.chunks(PREFETCHED) {
                     let found: Vec<_> =
                         some.iter().flat_map(|node| self.of_counter_on(&selector.counter, node)).collect();
                     self.prefetch(found.iter().take(PREFETCHED).copied());
-                    take(&mut found.into_iter())?;
+                    ids.extend(found.into_iter().filter(|&id| self.is_selected(id, selector, from, to)));
+                    check_series_count(ids.len(), limits)?;
                 }
             }
         }
         ids.sort_unstable();
         ids.dedup();
         Ok(ids)
+    }
+
+    /// Whether a query reads this series of its counter and nodes. Series with labels are left out: their values need not be
+    /// finite, so they can't be combined in steps.
+    fn is_selected(&self, id: SeriesId, selector: &Selector, from: i64, to: i64) -> bool {
+        let takes_all = selector.jvm.is_none() && selector.instance.is_none();
+        !self.is_labelled(id)
+            && (takes_all || self.key(id).is_some_and(|key| selector.matches(key)))
+            && self.span_if_former(id).is_none_or(|(first, last)| first < to && last >= from)
     }
 
     /// The time from which on `finer` data is kept, rounded up to the start of a rollup of the next `coarser` resolution.
@@ -218,17 +230,10 @@ impl SeriesStore {
         fitting: Resolution,
         samples: &mut u64,
     ) -> Vec<Source> {
-        let mut sources = Vec::<Source>::new();
         let rolled =
             [Resolution::FiveMinutes, Resolution::Hour].map(|resolution| series.rolled_to(resolution));
-        // Determines from where on each resolution is read. Coarser data is read if it is sufficient for the query, or for
-        // times for which finer data is no longer kept. Data that is not rolled up yet is read at the finer resolution, even
-        // if its retention is over.
-        let begin = |kept_from: i64, coarser: Resolution, rolled_to: i64| {
-            if fitting >= coarser || rolled_to < kept_from { After::Blocks } else { After::Time(kept_from) }
-        };
         let [raw, minutes, hour] = Resolution::ALL;
-        let hour_to_minutes = begin(self.kept_from(minutes, hour), hour, rolled[1]);
+        let hour_to_minutes = After::choose(fitting, hour, self.kept_from(minutes, hour), rolled[1]);
         // Hours may reach into the time of raw samples if those are kept as long as the rollups of 5 minutes.
         let after_hours = match hour_to_minutes {
             After::Time(time) => time,
@@ -236,42 +241,24 @@ impl SeriesStore {
         };
         let has_hours = rolled[1] > i64::MIN;
         let raw_from = self.kept_from(raw, minutes).max(if has_hours { after_hours } else { i64::MIN });
-        let minutes_to_raw = begin(raw_from, minutes, rolled[0]);
-        let mut from = from.max(self.floors.of(Resolution::Hour));
-        let cut = |after: &After| match after {
-            After::Time(time) => *time,
-            After::Blocks => i64::MAX,
+        let minutes_to_raw = After::choose(fitting, minutes, raw_from, rolled[0]);
+
+        let from = from.max(self.floors.of(Resolution::Hour));
+        let mut blocks = PlannedBlocks {
+            id,
+            series,
+            from,
+            to,
+            last_resolution: raw,
+            last_end: i64::MIN,
+            sources: Vec::new(),
+            samples: 0,
         };
-        // The resolution and the end of the last block so far.
-        let mut last = (Resolution::Raw, i64::MIN);
-        let mut add = |resolution: Resolution, after: Option<(&After, i64)>, until: i64| {
-            let mut newer_than = i64::MIN;
-            match after {
-                Some((After::Time(time), _)) => (from, last.1) = (from.max(*time), i64::MIN),
-                Some((After::Blocks, rolled_to)) => newer_than = rolled_to,
-                None => {}
-            }
-            let to = to.min(until);
-            // A rollup belongs to its start time, which may be before its first sample.
-            let slack = resolution.width_ms() - 1;
-            for block in series.blocks.of(resolution) {
-                if block.end > newer_than.max(last.1) && block.start - slack < to && block.end >= from {
-                    let mut from = from;
-                    if block.start <= last.1 {
-                        let cut = last.0.cut(last.1);
-                        sources.iter_mut().for_each(|earlier| earlier.to = earlier.to.min(cut));
-                        from = from.max(cut);
-                    }
-                    last = (resolution, block.end);
-                    *samples += u64::from(block.count);
-                    sources.push(Source { what: What::Block(block.id(id, resolution)), from, to });
-                }
-            }
-            (from, to)
-        };
-        add(Resolution::Hour, None, cut(&hour_to_minutes));
-        add(Resolution::FiveMinutes, Some((&hour_to_minutes, rolled[1])), cut(&minutes_to_raw));
-        let (from, to) = add(Resolution::Raw, Some((&minutes_to_raw, rolled[0])), i64::MAX);
+        blocks.add(hour, None, hour_to_minutes.coarser_until());
+        blocks.add(minutes, Some((&hour_to_minutes, rolled[1])), minutes_to_raw.coarser_until());
+        blocks.add(raw, Some((&minutes_to_raw, rolled[0])), i64::MAX);
+        *samples += blocks.samples;
+        let PlannedBlocks { from, mut sources, .. } = blocks;
         for (sealed, _) in self.sealing.get(&id).into_iter().flatten() {
             if sealed.id.start < to && sealed.end >= from {
                 *samples += u64::from(sealed.packed.count);
@@ -295,6 +282,74 @@ enum After {
     Time(i64),
     /// All data that is not rolled up.
     Blocks,
+}
+
+impl After {
+    /// Chooses where to switch from `coarser` data, which reaches to `rolled_to`, to finer data, which is kept from `kept_from`
+    /// on. Coarser data is read if it is sufficient for the query, or for times for which finer data is no longer kept. Data
+    /// that is not rolled up yet is read at the finer resolution, even if its retention is over.
+    fn choose(fitting: Resolution, coarser: Resolution, kept_from: i64, rolled_to: i64) -> After {
+        if fitting >= coarser || rolled_to < kept_from { After::Blocks } else { After::Time(kept_from) }
+    }
+
+    /// The time before which the coarser resolution is read.
+    fn coarser_until(&self) -> i64 {
+        match self {
+            After::Time(time) => *time,
+            After::Blocks => i64::MAX,
+        }
+    }
+}
+
+/// Collects the stored blocks that a query reads of one series, from the coarsest resolution to the finest.
+struct PlannedBlocks<'a> {
+    id: SeriesId,
+    series: &'a Series,
+    /// The start of the range that is left for the next resolution.
+    from: i64,
+    to: i64,
+    /// The resolution and the end of the last block so far.
+    last_resolution: Resolution,
+    last_end: i64,
+    sources: Vec<Source>,
+    /// The number of samples and rollups in `sources`.
+    samples: u64,
+}
+
+impl PlannedBlocks<'_> {
+    /// Adds the blocks of a resolution, for the times before `until`. `after` is the switch from the coarser resolution, with
+    /// the time to which that one is rolled up.
+    fn add(&mut self, resolution: Resolution, after: Option<(&After, i64)>, until: i64) {
+        let mut newer_than = i64::MIN;
+        match after {
+            Some((After::Time(time), _)) => {
+                self.from = self.from.max(*time);
+                self.last_end = i64::MIN;
+            }
+            Some((After::Blocks, rolled_to)) => newer_than = rolled_to,
+            None => {}
+        }
+        let to = self.to.min(until);
+        // A rollup belongs to its start time, which may be before its first sample.
+        let slack = resolution.width_ms() - 1;
+        for block in self.series.blocks.of(resolution) {
+            let is_new = block.end > newer_than.max(self.last_end);
+            let is_in_range = block.start - slack < to && block.end >= self.from;
+            if !is_new || !is_in_range {
+                continue;
+            }
+            let mut from = self.from;
+            if block.start <= self.last_end {
+                let cut = self.last_resolution.cut(self.last_end);
+                self.sources.iter_mut().for_each(|earlier| earlier.to = earlier.to.min(cut));
+                from = from.max(cut);
+            }
+            self.last_resolution = resolution;
+            self.last_end = block.end;
+            self.samples += u64::from(block.count);
+            self.sources.push(Source { what: What::Block(block.id(self.id, resolution)), from, to });
+        }
+    }
 }
 
 /// The coarsest resolution of which each rollup is within one step of the query.

@@ -12,6 +12,12 @@ pub(crate) struct Point {
     pub(crate) rolled_up: bool,
 }
 
+impl Point {
+    pub(crate) fn of_sample((time, value): (i64, f64)) -> Point {
+        Point { time, value, rolled_up: false }
+    }
+}
+
 /// The samples of one step so far, and the last one before it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Growth {
@@ -60,28 +66,36 @@ impl Growth {
     /// extrapolates to an end of the range if the nearest sample is about as close to it as the samples are to each other,
     /// and otherwise by half of their distance, but never to a value below zero.
     pub(crate) fn per_second(&self, from: i64, to: i64) -> Option<f64> {
-        let seconds = |from: i64, to: i64| (to - from) as f64 / 1000.0;
         if self.more == 0 {
             // A rollup can't be compared with a sample, because the time between the two is not known. Finer rollups may
             // start within the last coarser one.
-            let is_comparable =
-                |before: &Point| before.rolled_up == self.first.rolled_up && before.time < self.first.time;
-            let before = self.before.filter(is_comparable)?;
+            let before = self
+                .before
+                .filter(|before| before.rolled_up == self.first.rolled_up && before.time < self.first.time)?;
             return Some(growth(before.value, self.first.value) / seconds(before.time, self.first.time));
         }
         let to = to.max(self.last.time);
         let sampled = seconds(self.first.time, self.last.time);
         let distance = sampled / f64::from(self.more);
-        let reach = |edge: f64| if edge < distance * 1.1 { edge } else { distance / 2.0 };
         let mut to_first = seconds(from, self.first.time);
         if self.grown > 0.0 && self.first.value >= 0.0 {
             to_first = to_first.min(sampled * (self.first.value / self.grown));
         }
         // A rollup covers the whole period before its end.
-        let before = if self.first.rolled_up { to_first } else { reach(to_first) };
-        let covered = sampled + before + reach(seconds(self.last.time, to));
+        let before = if self.first.rolled_up { to_first } else { extrapolated(to_first, distance) };
+        let covered = sampled + before + extrapolated(seconds(self.last.time, to), distance);
         Some(self.grown * (covered / sampled / seconds(from, to)))
     }
+}
+
+fn seconds(from_ms: i64, to_ms: i64) -> f64 {
+    (to_ms - from_ms) as f64 / 1000.0
+}
+
+/// By how many seconds the growth is extrapolated towards an end of the range that is `gap` seconds from the nearest sample,
+/// if the samples are `distance` seconds apart.
+fn extrapolated(gap: f64, distance: f64) -> f64 {
+    if gap < distance * 1.1 { gap } else { distance / 2.0 }
 }
 
 /// The growth of a counter. A decrease means that it was restarted from zero.

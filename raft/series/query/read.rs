@@ -35,16 +35,24 @@ impl SeriesStore {
 
     /// Whether a series may have samples or rollups in `from..=to`.
     pub fn may_have_samples(&self, id: SeriesId, from: i64, to: i64) -> bool {
+        if self.may_have_raw(id, from, to) {
+            return true;
+        }
+        if from >= self.raw_since() {
+            return false;
+        }
         let kept_from = from.max(self.kept_since());
-        let is_rolled_up = |series: &crate::record::Series| {
-            let begins_in_time =
-                |resolution| series.blocks.first(resolution).is_some_and(|block| block.start <= to);
-            kept_from <= to && series.last >= kept_from && Resolution::ALL.into_iter().any(begins_in_time)
-        };
-        // Samples stand in for their rollups until these are made, which needs a sealed head and a checkpoint.
-        let awaits_rollups = || self.holds_raw(id, kept_from, to) && self.rolls_up(id);
-        self.may_have_raw(id, from, to)
-            || from < self.raw_since() && (self.series(id).is_some_and(is_rolled_up) || awaits_rollups())
+        // Expired samples are read in the place of their rollups until these are made, which needs a sealed head and a
+        // checkpoint.
+        self.may_have_blocks(id, kept_from, to) || self.holds_raw(id, kept_from, to) && self.rolls_up(id)
+    }
+
+    /// Whether a series may have blocks of any resolution in `from..=to`.
+    fn may_have_blocks(&self, id: SeriesId, from: i64, to: i64) -> bool {
+        let Some(series) = self.series(id) else { return false };
+        let mut first_blocks =
+            Resolution::ALL.into_iter().filter_map(|resolution| series.blocks.first(resolution));
+        from <= to && series.last >= from && first_blocks.any(|block| block.start <= to)
     }
 
     /// Like [`SeriesStore::plan_raw`], unless `from` is before the raw samples. Then it plans the finest rollups for that time,
@@ -74,14 +82,14 @@ impl SeriesStore {
         if series.head.count() > 0 && series.head.first() < to && series.last >= from {
             parts.push((What::Head(series.head.clone()), series.last));
         }
-        // Blocks may overlap, and each sample is to be read once.
+        // Each part is read only after the end of the earlier ones, because blocks may overlap.
         let mut next = from;
-        let source = |(what, end): (What, i64)| {
-            let from = next;
+        let mut sources = Vec::with_capacity(parts.len());
+        for (what, end) in parts {
+            sources.push(Source { what, from: next, to });
             next = next.max(end + 1);
-            Source { what, from, to }
-        };
-        RawPlan(parts.into_iter().map(source).collect())
+        }
+        RawPlan(sources)
     }
 }
 
@@ -114,12 +122,12 @@ pub fn read_minima(
     for source in &plan.0[..plan.rolled_up()] {
         let What::Block(id) = &source.what else { continue };
         let bytes = blocks.get(id)?.ok_or(Error::Gone(*id))?;
-        let mut within = |start, min| {
-            if (source.from..source.to).contains(&start) {
+        let visited = visit_minima(&open(*id, &bytes)?, &mut |start, min| {
+            if source.contains(start) {
                 take(start, min);
             }
-        };
-        visit_minima(&open(*id, &bytes)?, &mut within).map_err(|bad| Error::corrupt(id, bad.0))?;
+        });
+        visited.map_err(|bad| Error::corrupt(id, bad.0))?;
     }
     Ok(())
 }
@@ -161,6 +169,10 @@ impl RawPlan {
 }
 
 impl Source {
+    fn contains(&self, time: i64) -> bool {
+        (self.from..self.to).contains(&time)
+    }
+
     /// Appends its raw samples. Returns how many were decoded.
     pub(super) fn read_samples(
         &self,
@@ -197,7 +209,7 @@ impl Source {
         let opened = open(*id, &bytes)?;
         let width_ms = id.resolution.width_ms();
         let mut within = |rollup: &Rollup, edges| {
-            if (self.from..self.to).contains(&rollup.start) {
+            if self.contains(rollup.start) {
                 take(*rollup, edges, width_ms);
             }
         };
@@ -228,14 +240,9 @@ impl Take for Within<'_> {
         let kept = match times {
             Times::Steady { first, step } if step > 0 => {
                 let count = values.len() as i64;
-                let last = first.saturating_add(step.saturating_mul(count - 1));
-                // The number of samples before a time.
-                let before = |time: i64| match time {
-                    time if time <= first => 0,
-                    time if time > last => count,
-                    time => (time - first - 1) / step + 1,
-                };
-                let kept = before(self.from)..before(self.to).max(before(self.from));
+                let start = samples_before(self.from, first, step, count);
+                let end = samples_before(self.to, first, step, count);
+                let kept = start..end.max(start);
                 self.times.extend(kept.clone().map(|position| first + step * position));
                 kept.start as usize..kept.end as usize
             }
@@ -249,5 +256,16 @@ impl Take for Within<'_> {
         };
         self.values.extend_from_slice(&values[kept]);
         self.decoded += values.len() as u64;
+    }
+}
+
+/// How many of `count` samples are before `time`, if they begin at `first` and follow each other every `step` ms.
+#[inline]
+fn samples_before(time: i64, first: i64, step: i64, count: i64) -> i64 {
+    let last = first.saturating_add(step.saturating_mul(count - 1));
+    match time {
+        time if time <= first => 0,
+        time if time > last => count,
+        time => (time - first - 1) / step + 1,
     }
 }

@@ -38,30 +38,26 @@ impl SeriesStore {
         series: &Series,
         is_deleted: impl Fn(&str) -> bool,
     ) -> bool {
-        // The dictionary is asked last, since most series have a recent sample.
-        let entry = || self.dictionary.entry(id);
-        let is_silent_since =
-            |time: i64| series.last < time && entry().is_some_and(|entry| entry.born_ms < time);
-        let is_silent_for = |ms: i64| is_silent_since(at.now_ms.saturating_sub(ms));
-        let is_abandoned = || {
-            is_silent_for(SILENT_MS)
-                || is_silent_for(GONE_MS) && entry().is_some_and(|entry| is_deleted(&entry.key.counter))
-        };
-        let is_past_raw = || series.is_labelled && is_silent_since(self.floors.of(Resolution::Raw));
+        let candidate = RemovalCandidate { store: self, now_ms: at.now_ms, id, series, is_deleted };
         if self.settings.is_none() {
             let is_full = self.memory_bytes() > MEMORY_MAX / 16 * 15;
-            return is_past_raw() || is_abandoned() && (is_full || self.is_crowded(id));
+            return candidate.is_past_raw() || candidate.is_abandoned() && (is_full || self.is_crowded(id));
         }
-        // Where series come and go, they go first. Others may only belong to a host that is down.
-        let has_churn = || {
-            self.dictionary.uncounted_of_node(&series.node)
-                > Quotas::default().node.min(self.quotas().all / 8)
-        };
-        let is_marked = is_stale(series.last_value);
-        self.is_filled(52) && (is_past_raw() || is_abandoned() && has_churn())
-            || self.is_filled(60) && (is_abandoned() || is_marked && is_silent_for(GONE_MS) && has_churn())
-            || self.is_filled(62) && is_marked && (has_churn() || is_silent_for(HOUR_MS))
-            || self.is_filled(63) && is_marked && is_silent_for(GONE_MS)
+        // The series of nodes with churn are removed first. Other silent series may only belong to a host that is down.
+        if self.is_filled(52)
+            && (candidate.is_past_raw() || candidate.is_abandoned() && candidate.has_churn())
+        {
+            return true;
+        }
+        if self.is_filled(60) && candidate.is_abandoned() {
+            return true;
+        }
+        if !is_stale(series.last_value) {
+            return false;
+        }
+        self.is_filled(60) && candidate.is_silent_for(GONE_MS) && candidate.has_churn()
+            || self.is_filled(62) && (candidate.has_churn() || candidate.is_silent_for(HOUR_MS))
+            || self.is_filled(63) && candidate.is_silent_for(GONE_MS)
     }
 
     /// Whether the number of series or their memory has reached so many 64ths of its limit.
@@ -71,5 +67,48 @@ impl SeriesStore {
             (self.memory_bytes(), self.memory_max()),
         ];
         limits.iter().any(|(used, max)| used * 64 >= max * sixty_fourths)
+    }
+}
+
+/// A series that may have to be removed to make room.
+struct RemovalCandidate<'a, F> {
+    store: &'a SeriesStore,
+    now_ms: i64,
+    id: SeriesId,
+    series: &'a Series,
+    /// Returns whether a counter was deleted.
+    is_deleted: F,
+}
+
+impl<F: Fn(&str) -> bool> RemovalCandidate<'_, F> {
+    /// Whether it was created before `time`, and has had no sample since.
+    fn is_silent_since(&self, time: i64) -> bool {
+        // The lookup in the dictionary comes last, since most series have a recent sample.
+        self.series.last < time
+            && self.store.dictionary.entry(self.id).is_some_and(|entry| entry.born_ms < time)
+    }
+
+    fn is_silent_for(&self, ms: i64) -> bool {
+        self.is_silent_since(self.now_ms.saturating_sub(ms))
+    }
+
+    /// Whether it has been silent for a day, or for a short time if its counter was deleted.
+    fn is_abandoned(&self) -> bool {
+        self.is_silent_for(SILENT_MS) || self.is_silent_for(GONE_MS) && self.has_deleted_counter()
+    }
+
+    fn has_deleted_counter(&self) -> bool {
+        self.store.dictionary.entry(self.id).is_some_and(|entry| (self.is_deleted)(&entry.key.counter))
+    }
+
+    /// Whether it has labels, and all its raw samples have expired.
+    fn is_past_raw(&self) -> bool {
+        self.series.is_labelled && self.is_silent_since(self.store.floors.of(Resolution::Raw))
+    }
+
+    /// Whether its node has many series that count for no quota, as happens if series come and go.
+    fn has_churn(&self) -> bool {
+        let uncounted_max = Quotas::default().node.min(self.store.quotas().all / 8);
+        self.store.dictionary.uncounted_of_node(&self.series.node) > uncounted_max
     }
 }

@@ -139,6 +139,14 @@ impl Quotas {
     fn of_node(&self, is_pushed: bool) -> usize {
         if is_pushed { self.node / 2 } else { self.node }
     }
+
+    /// Whether the quota of this client, or that of all clients together, is nearly full.
+    fn is_client_crowded(&self, dictionary: &Dictionary, client: &str) -> bool {
+        let has = dictionary.count_of_client(client);
+        let pushed = dictionary.pushed(self.client);
+        let left = self.pushed.saturating_sub(pushed);
+        is_nearly_full(pushed, self.pushed) || is_nearly_full(has, self.client.min(has + left))
+    }
 }
 
 impl SeriesStore {
@@ -310,20 +318,22 @@ impl SeriesStore {
         let Some(entry) = dictionary.entry(id).filter(|entry| entry.key.is_counted()) else {
             return false;
         };
-        let crowded = |count: usize, max: usize| count >= max - max / 16;
         let client = entry.client.as_deref();
         let (has, left) = quotas.share_of_node(dictionary, &entry.key.counter, &entry.key.node, client);
-        if crowded(dictionary.counted(), quotas.all) || has + has / 16 >= left {
+        if is_nearly_full(dictionary.counted(), quotas.all) || has + has / 16 >= left {
             return true;
         }
         let (_, common, common_max) = self.common_share(&entry.key.counter, client);
-        let is_client_crowded = |client| {
-            let has = dictionary.count_of_client(client);
-            let pushed = dictionary.pushed(quotas.client);
-            let left = quotas.pushed.saturating_sub(pushed);
-            crowded(pushed, quotas.pushed) || crowded(has, quotas.client.min(has + left))
-        };
-        // This ends before lending does, so that silent series are gone by then.
-        !self.lends(45) && (crowded(common, common_max) || client.is_some_and(is_client_crowded))
+        // This threshold is below the one at which quotas may no longer be exceeded, so that silent series are removed by
+        // then.
+        if self.lends(45) {
+            return false;
+        }
+        is_nearly_full(common, common_max)
+            || client.is_some_and(|client| quotas.is_client_crowded(dictionary, client))
     }
+}
+
+fn is_nearly_full(count: usize, max: usize) -> bool {
+    count >= max - max / 16
 }

@@ -38,12 +38,7 @@ impl Edges {
     }
 
     fn rounded(self) -> Edges {
-        let round = |increase: f64| {
-            let bits = increase.to_bits().wrapping_add(1 << (INCREASE_BITS_DROPPED - 1));
-            let rounded = f64::from_bits(bits >> INCREASE_BITS_DROPPED << INCREASE_BITS_DROPPED);
-            if increase.is_nan() { f64::NAN } else { rounded }
-        };
-        Edges { with_resets: self.with_resets.map(round), ..self }
+        Edges { with_resets: self.with_resets.map(round_increase), ..self }
     }
 
     pub(crate) fn hash(&self) -> u64 {
@@ -54,6 +49,12 @@ impl Edges {
     }
 }
 
+fn round_increase(increase: f64) -> f64 {
+    let bits = increase.to_bits().wrapping_add(1 << (INCREASE_BITS_DROPPED - 1));
+    let rounded = f64::from_bits(bits >> INCREASE_BITS_DROPPED << INCREASE_BITS_DROPPED);
+    if increase.is_nan() { f64::NAN } else { rounded }
+}
+
 /// What is added to a period.
 enum Part {
     Known(Edges),
@@ -62,22 +63,41 @@ enum Part {
     Stale,
 }
 
+impl Part {
+    fn of_sample(time: i64, value: f64) -> Part {
+        if is_stale(value) {
+            return Part::Stale;
+        }
+        Part::Known(Edges { first: (time, value), last: (time, value), with_resets: None, has_ended: false })
+    }
+
+    fn of_rollup(rollup: &Rollup, edges: Option<Edges>) -> Part {
+        match edges {
+            Some(edges) => Part::Known(edges),
+            None if rollup.count == 0 => Part::Stale,
+            None => Part::Unknown,
+        }
+    }
+
+    fn rounded_edges(self) -> Option<Edges> {
+        match self {
+            Part::Known(edges) => Some(edges.rounded()),
+            Part::Unknown | Part::Stale => None,
+        }
+    }
+}
+
 /// The edges of each rollup that [`super::of_samples`] returns.
 pub(crate) fn of_samples(times: &[i64], values: &[f64], width: i64) -> Vec<Option<Edges>> {
-    let part = |(&time, &value): (&i64, &f64)| {
-        let edges = Edges { first: (time, value), last: (time, value), with_resets: None, has_ended: false };
-        (time, if is_stale(value) { Part::Stale } else { Part::Known(edges) })
-    };
-    of_parts(times.iter().zip(values).map(part), width)
+    let parts = times.iter().zip(values).map(|(&time, &value)| (time, Part::of_sample(time, value)));
+    of_parts(parts, width)
 }
 
 /// The edges of each rollup that [`super::of_rollups`] returns.
 pub(crate) fn of_rollups(rollups: &[Rollup], edges: &[Option<Edges>], width: i64) -> Vec<Option<Edges>> {
-    let part = |(rollup, edges): (&Rollup, &Option<Edges>)| {
-        let without = if rollup.count == 0 { Part::Stale } else { Part::Unknown };
-        (rollup.start, edges.map_or(without, Part::Known))
-    };
-    of_parts(rollups.iter().zip(edges).map(part), width)
+    let parts =
+        rollups.iter().zip(edges).map(|(rollup, edges)| (rollup.start, Part::of_rollup(rollup, *edges)));
+    of_parts(parts, width)
 }
 
 fn of_parts(parts: impl Iterator<Item = (i64, Part)>, width: i64) -> Vec<Option<Edges>> {
@@ -93,8 +113,7 @@ fn of_parts(parts: impl Iterator<Item = (i64, Part)>, width: i64) -> Vec<Option<
         };
         periods.push((number, joined));
     }
-    let known = |(_, part)| if let Part::Known(edges) = part { Some(edges.rounded()) } else { None };
-    periods.into_iter().map(known).collect()
+    periods.into_iter().map(|(_, part)| part.rounded_edges()).collect()
 }
 
 #[cfg(test)]

@@ -37,13 +37,16 @@ impl Rollup {
 
 /// Computes the rollups of samples, which must be ordered by time, for periods of `width` ms.
 pub(super) fn of_samples(times: &[i64], values: &[f64], width: i64) -> Vec<Rollup> {
-    let number = |value: &f64| if is_stale(*value) { 0.0 } else { *value };
     let parts = times.iter().zip(values).map(|(&start, value)| {
         let count = u32::from(!is_stale(*value));
-        let value = number(value);
+        let value = zero_if_stale(*value);
         Rollup { start, min: value, max: value, sum: value, count }
     });
-    of_parts(parts, &values.iter().map(number).collect::<Vec<_>>(), width)
+    of_parts(parts, &values.iter().copied().map(zero_if_stale).collect::<Vec<_>>(), width)
+}
+
+fn zero_if_stale(value: f64) -> f64 {
+    if is_stale(value) { 0.0 } else { value }
 }
 
 /// Computes rollups from finer ones, which must be ordered by time, for periods of `width` ms.
