@@ -17,7 +17,7 @@ mod restore;
 pub mod set_aside;
 mod start;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -114,15 +114,17 @@ impl PeerSetup {
     async fn refuse_used(&self) -> Result<(), Error> {
         self.refuse_identity()?;
         let stored = self.data.stored();
-        let first_in =
-            |dir| stored.iter().find(|path| path.parent().is_some_and(|parent| parent.ends_with(dir)));
-        // Opening a log creates it, which would be in the way of a restore if the join fails.
-        if first_in("log").is_some() {
+        // Checks the log only if there is one. Opening a log creates it, which would be in the way of a restore if the join
+        // fails.
+        if first_in(&stored, "log").is_some() {
             let log = WalConfig::new(self.data.path().join("log"));
-            let open = move || Wal::open(&log, Expected::Nothing, Fatal::new()).map(drop);
-            tokio::task::spawn_blocking(open).await.map_err(|error| Error::Founding(error.to_string()))??;
+            let opened = tokio::task::spawn_blocking(move || {
+                Wal::open(&log, Expected::Nothing, Fatal::new()).map(drop)
+            });
+            opened.await.map_err(|error| Error::Founding(error.to_string()))??;
         }
-        first_in("incoming").or(first_in("snapshots")).map_or(Ok(()), |path| Err(Error::left_over(path)))
+        let left_over = first_in(&stored, "incoming").or(first_in(&stored, "snapshots"));
+        left_over.map_or(Ok(()), |path| Err(Error::left_over(path)))
     }
 
     fn refuse_identity(&self) -> Result<(), Error> {
@@ -186,6 +188,11 @@ impl PeerSetup {
             identity.ok_or_else(|| Error::NoPeer { dir: self.data.path().display().to_string() })?;
         start(self, identity, Expected::Log).await
     }
+}
+
+/// The first of these paths that is directly in a directory with the name `dir`.
+fn first_in<'a>(paths: &'a [PathBuf], dir: &str) -> Option<&'a PathBuf> {
+    paths.iter().find(|path| path.parent().is_some_and(|parent| parent.ends_with(dir)))
 }
 
 impl Peer {

@@ -212,20 +212,23 @@ impl<R: Read> Reader<R> {
     }
 
     fn next_piece(&mut self) -> Result<Piece, Error> {
-        let cut = |error: io::Error| match error.kind() {
-            io::ErrorKind::UnexpectedEof => Error::Broken("it ends too early"),
-            _ => Error::Io(error),
-        };
         let mut length = [0; 4];
-        self.source.read_exact(&mut length).map_err(cut)?;
+        self.source.read_exact(&mut length).map_err(read_error)?;
         let length = u32::from_le_bytes(length) as usize;
         if length > rscaler_codec::BYTES_MAX + rscaler_codec::HEADER_BYTES {
             return Err(Error::Broken("a piece is longer than the format allows"));
         }
         let mut bytes = vec![0; length];
-        self.source.read_exact(&mut bytes).map_err(cut)?;
+        self.source.read_exact(&mut bytes).map_err(read_error)?;
         self.read += 1;
         Ok(rscaler_codec::decode(FormatKind::Backup, self.schema, &bytes)?)
+    }
+}
+
+fn read_error(error: io::Error) -> Error {
+    match error.kind() {
+        io::ErrorKind::UnexpectedEof => Error::Broken("it ends too early"),
+        _ => Error::Io(error),
     }
 }
 

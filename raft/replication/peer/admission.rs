@@ -141,12 +141,12 @@ impl Admitter {
         if let Some((id, _)) = peers.iter().find(|(_, peer)| peer.key == join.key) {
             return Ok(*id);
         }
-        if let Some((_, namesake)) =
+        if let Some((_, same_name)) =
             peers.iter().find(|(_, peer)| peer.name == join.name && peer.peer_addr != *addr)
         {
             return Err(refused(format!(
                 "the peer at {} is called `{}` already: choose another name, or remove that peer first",
-                namesake.peer_addr, join.name
+                same_name.peer_addr, join.name
             )));
         }
         let former = peers.iter().find(|(_, peer)| peer.peer_addr == *addr);
@@ -182,17 +182,20 @@ impl Admitter {
 
     /// Looks up a token without writing to the log, so that clients without a token can't fill it.
     async fn look_up(&self, token: &[u8; 32]) -> Result<Arc<JoinToken>, Failure> {
-        let known = || self.replica.read(|state| state.join_token(token).cloned());
-        if let Some(known) = known() {
+        if let Some(known) = self.known_token(token) {
             return Ok(known);
         }
         self.catch_up().await?;
-        known().ok_or_else(|| {
+        self.known_token(token).ok_or_else(|| {
             refused(
                 "the join token is not valid: it has expired, a peer was removed after it was made, or it belongs to \
                  another control plane. Make a new one with `rscaler peers token`",
             )
         })
+    }
+
+    fn known_token(&self, token: &[u8; 32]) -> Option<Arc<JoinToken>> {
+        self.replica.read(|state| state.join_token(token).cloned())
     }
 
     async fn catch_up(&self) -> Result<(), Failure> {

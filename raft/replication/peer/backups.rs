@@ -42,9 +42,8 @@ impl Backups {
 
     async fn snapshot_with(&self, index: u64) -> Result<SnapshotHandle, EngineError> {
         let deadline = Instant::now() + BACKUP_TIMEOUT;
-        let unavailable = || EngineError::Unavailable("could not create a snapshot in time".to_string());
         if !self.replica.wait_applied(index, BACKUP_TIMEOUT).await {
-            return Err(unavailable());
+            return Err(snapshot_timed_out());
         }
         while Instant::now() < deadline {
             // The id is one more than the index of the snapshot's last entry, so such a snapshot contains the entry at
@@ -55,7 +54,7 @@ impl Backups {
             self.consensus.trigger_snapshot().await;
             tokio::time::sleep(BACKUP_PAUSE).await;
         }
-        Err(unavailable())
+        Err(snapshot_timed_out())
     }
 
     /// The bytes of a backup of `snapshot`, piece by piece. Each step reads from disk.
@@ -86,4 +85,8 @@ impl Backups {
     > {
         crate::engine::backup::pieces_with(self.control_plane, snapshot, keyring)
     }
+}
+
+fn snapshot_timed_out() -> EngineError {
+    EngineError::Unavailable("could not create a snapshot in time".to_string())
 }

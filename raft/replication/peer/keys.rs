@@ -10,15 +10,38 @@ use tracing::{info, warn};
 
 use super::loops::{LoopContext, RETRY_PAUSE, TIMEOUT, peers_change};
 use super::submit;
-use rscaler_command::Command;
-use rscaler_handle::Engine;
+use crate::engine::identity;
+use rscaler_command::{Command, Rejection};
+use rscaler_handle::{Engine, EngineError};
 use rscaler_model::PeerId;
-use rscaler_model::secrets::Keyring;
+use rscaler_model::secrets::{self, Keyring};
 
 /// How often the keys are checked, in addition to each change.
 const LOOK_INTERVAL: Duration = Duration::from_secs(10);
 /// How long another peer may take to send its keyring.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Why this peer's keys could not be brought up to date.
+#[derive(Debug, thiserror::Error)]
+enum KeyError {
+    #[error(transparent)]
+    Create(#[from] secrets::Error),
+    #[error(transparent)]
+    Save(#[from] identity::Error),
+    #[error(transparent)]
+    SaveInterrupted(#[from] tokio::task::JoinError),
+    #[error(transparent)]
+    NotCommitted(#[from] EngineError),
+    #[error(transparent)]
+    Rejected(#[from] Rejection),
+    #[error("none of the peers that answered has key {0}")]
+    NotFound(u32),
+}
+
+/// Whether a keyring has this key, and with this digest if one is given.
+fn has_key(keyring: &Keyring, key: u32, digest: Option<[u8; 32]>) -> bool {
+    keyring.digest(key).is_some_and(|held| digest.is_none_or(|digest| held == digest))
+}
 
 impl LoopContext {
     pub(super) async fn follow_keys(self: Arc<Self>) {
@@ -28,7 +51,7 @@ impl LoopContext {
             let pause = match self.update_keys().await {
                 Ok(()) => LOOK_INTERVAL,
                 Err(why) => {
-                    warn!(why, "this peer's keys are not up to date");
+                    warn!(why = why.to_string(), "this peer's keys are not up to date");
                     RETRY_PAUSE
                 }
             };
@@ -40,28 +63,26 @@ impl LoopContext {
     }
 
     /// Does everything that can be done now. After an error, call this again soon.
-    async fn update_keys(&self) -> Result<(), String> {
+    async fn update_keys(&self) -> Result<(), KeyError> {
         let own = self.identity.peer;
-        let read = || self.replica.read(|state| (*state.keys(), state.peer(own).map(|peer| peer.newest_key)));
-        let (keys, Some(told)) = read() else { return Ok(()) };
+        let (keys, reported) =
+            self.replica.read(|state| (*state.keys(), state.peer(own).map(|peer| peer.newest_key)));
+        let Some(newest_reported) = reported else { return Ok(()) };
         let mut keyring = self.keyring.now();
-        let has = |keyring: &Keyring, key, digest: Option<[u8; 32]>| {
-            keyring.digest(key).is_some_and(|held| digest.is_none_or(|digest| held == digest))
-        };
 
         let is_made = !keys.is_changing() || keys.wanted_digest.is_some();
         if !is_made {
             // A key that this peer made before an interruption is used again. If several peers made one, the first that
             // is reported in the log counts.
             let leads = self.consensus.leadership().borrow().is_local();
-            if leads && !has(&keyring, keys.wanted, None) {
-                let made = keyring.with_new_key(keys.wanted).map_err(|error| error.to_string())?;
+            if leads && !has_key(&keyring, keys.wanted, None) {
+                let made = keyring.with_new_key(keys.wanted)?;
                 self.keep(made).await?;
             }
-        } else if !has(&keyring, keys.wanted, keys.wanted_digest) {
+        } else if !has_key(&keyring, keys.wanted, keys.wanted_digest) {
             self.keep(self.fetch(keys.wanted, keys.wanted_digest).await?).await?;
         }
-        if !has(&self.keyring.now(), keys.current, keys.current_digest) {
+        if !has_key(&self.keyring.now(), keys.current, keys.current_digest) {
             self.keep(self.fetch(keys.current, keys.current_digest).await?).await?;
         }
         keyring = self.keyring.now();
@@ -71,29 +92,27 @@ impl LoopContext {
             self.keep(using).await?;
             info!(key = keys.current, "secrets are now sealed with a new key");
         }
-        if told < keys.wanted
+        if newest_reported < keys.wanted
             && let Some(digest) = keyring.digest(keys.wanted)
         {
             let hold = Command::HoldKey { peer: own, key: keys.wanted, digest };
-            let outcome = submit(&self.consensus, None, hold, Instant::now() + TIMEOUT).await;
-            outcome.map_err(|error| error.to_string())?.map_err(|rejection| rejection.message)?;
+            submit(&self.consensus, None, hold, Instant::now() + TIMEOUT).await??;
         }
         Ok(())
     }
 
     /// Saves a keyring, and then uses it.
-    async fn keep(&self, keyring: Keyring) -> Result<(), String> {
+    async fn keep(&self, keyring: Keyring) -> Result<(), KeyError> {
         let data = Arc::clone(&self.data);
         let saved = keyring.clone();
-        let saved = tokio::task::spawn_blocking(move || data.save_keyring(&saved)).await;
-        saved.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+        tokio::task::spawn_blocking(move || data.save_keyring(&saved)).await??;
         self.keyring.replace(keyring);
         Ok(())
     }
 
     /// Asks the peers that should have this key. Returns this peer's keyring together with all keys of the first that
     /// has it.
-    async fn fetch(&self, key: u32, digest: Option<[u8; 32]>) -> Result<Keyring, String> {
+    async fn fetch(&self, key: u32, digest: Option<[u8; 32]>) -> Result<Keyring, KeyError> {
         let holders: Vec<PeerId> = self.replica.read(|state| {
             let others = state.peers().filter(|(id, _)| *id != self.identity.peer);
             others.filter(|(_, peer)| peer.newest_key >= key).map(|(id, _)| id).collect()
@@ -103,10 +122,10 @@ impl LoopContext {
                 continue;
             };
             let Ok(theirs) = Keyring::decode(&theirs) else { continue };
-            if theirs.digest(key).is_some_and(|held| digest.is_none_or(|digest| held == digest)) {
+            if has_key(&theirs, key, digest) {
                 return Ok(self.keyring.now().with_keys_of(&theirs));
             }
         }
-        Err(format!("none of the peers that answered has key {key}"))
+        Err(KeyError::NotFound(key))
     }
 }

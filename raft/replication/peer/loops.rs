@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
@@ -21,10 +22,10 @@ use crate::engine::network::tls::Tls;
 use crate::engine::store::wal::Wal;
 use crate::engine::store::{Failure, Fatal, SpaceWatch, free_bytes};
 use crate::engine::wakeups;
-use rscaler_command::Command;
-use rscaler_handle::Engine;
+use rscaler_command::{Command, Rejection};
 use rscaler_handle::shared_state::{Committed, SharedState};
 use rscaler_handle::wall_clock;
+use rscaler_handle::{Engine, EngineError};
 use rscaler_model::secrets::SharedKeyring;
 use rscaler_model::{Fingerprint, LogPosition, PeerId};
 use rscaler_state::{Notice, State};
@@ -43,6 +44,15 @@ const STRANGER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long other peers may take to send their rows. Until then this peer keeps running with a state that differs from
 /// theirs.
 const DIFFERENCES_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Why the first peer could not be admitted yet.
+#[derive(Debug, thiserror::Error)]
+enum BootstrapError {
+    #[error(transparent)]
+    NotCommitted(#[from] EngineError),
+    #[error(transparent)]
+    Rejected(#[from] Rejection),
+}
 
 /// What all loops share.
 pub(super) struct LoopContext {
@@ -67,31 +77,29 @@ pub(super) struct LoopContext {
 impl LoopContext {
     /// Starts all loops. They run until `stop` is cancelled.
     pub(super) fn spawn(self: &Arc<Self>, loops: &TaskTracker, stop: &CancellationToken, runtime: &Handle) {
-        let parts = Arc::clone(self);
-        let spawn = |future: futures::future::BoxFuture<'static, ()>| {
-            let stop = stop.clone();
-            loops.spawn_on(
-                async move {
-                    tokio::select! {
-                        biased;
-                        () = stop.cancelled() => {}
-                        () = future => {}
-                    }
-                },
-                runtime,
-            );
-        };
-        if parts.identity.origin == Origin::Bootstrap {
-            spawn(Box::pin(Arc::clone(&parts).admit_first_peer()));
+        let mut futures: Vec<BoxFuture<'static, ()>> = Vec::new();
+        if self.identity.origin == Origin::Bootstrap {
+            futures.push(Box::pin(Arc::clone(self).admit_first_peer()));
         }
-        spawn(Box::pin(Arc::clone(&parts).announce()));
-        spawn(Box::pin(Arc::clone(&parts).follow_members()));
-        spawn(Box::pin(Arc::clone(&parts).ask_about_unknown_peers()));
-        spawn(Box::pin(Arc::clone(&parts).follow_keys()));
-        spawn(Box::pin(Arc::clone(&parts).compare()));
-        spawn(Box::pin(Arc::clone(&parts).stop_when_different()));
-        spawn(Box::pin(Arc::clone(&parts).record_acknowledged()));
-        spawn(Box::pin(parts.watch_for_stop()));
+        futures.push(Box::pin(Arc::clone(self).announce()));
+        futures.push(Box::pin(Arc::clone(self).follow_members()));
+        futures.push(Box::pin(Arc::clone(self).ask_about_unknown_peers()));
+        futures.push(Box::pin(Arc::clone(self).follow_keys()));
+        futures.push(Box::pin(Arc::clone(self).compare()));
+        futures.push(Box::pin(Arc::clone(self).stop_when_different()));
+        futures.push(Box::pin(Arc::clone(self).record_acknowledged()));
+        futures.push(Box::pin(Arc::clone(self).watch_for_stop()));
+        for future in futures {
+            let stop = stop.clone();
+            let until_stopped = async move {
+                tokio::select! {
+                    biased;
+                    () = stop.cancelled() => {}
+                    () = future => {}
+                }
+            };
+            loops.spawn_on(until_stopped, runtime);
+        }
     }
 
     /// Admits the first peer of a control plane. May be interrupted at any point and repeated.
@@ -104,7 +112,10 @@ impl LoopContext {
             if leadership.borrow_and_update().is_local() {
                 match self.try_admit_first_peer().await {
                     Ok(()) => return,
-                    Err(error) => warn!(error, "could not create the control plane yet, trying again"),
+                    Err(error) => warn!(
+                        error = error.to_string(),
+                        "could not create the control plane yet, trying again"
+                    ),
                 }
             }
             let _ = tokio::time::timeout(RETRY_PAUSE, leadership.changed()).await;
@@ -115,13 +126,13 @@ impl LoopContext {
         self.replica.read(|state| state.peers().next().is_some())
     }
 
-    async fn try_admit_first_peer(&self) -> Result<(), String> {
+    async fn try_admit_first_peer(&self) -> Result<(), BootstrapError> {
         let deadline = Instant::now() + TIMEOUT;
         // Set the replicated clock first. Otherwise the next entries would have a time at the beginning of the epoch.
         let wall = wall_clock();
         let term = self.consensus.leadership().borrow().term;
         let tick = Command::Tick { term, first: false, delta_ms: 0, wall };
-        submit(&self.consensus, None, tick, deadline).await.map_err(|error| error.to_string())?.ok();
+        submit(&self.consensus, None, tick, deadline).await?.ok();
         let admit = Command::AdmitPeer {
             token: None,
             name: self.identity.name.clone(),
@@ -131,8 +142,7 @@ impl LoopContext {
             feature_level: self.feature_level,
         };
         // It needs no request id: applying it twice gives the same answer.
-        let outcome = submit(&self.consensus, None, admit, deadline).await;
-        outcome.map_err(|error| error.to_string())?.map_err(|rejection| rejection.message)?;
+        submit(&self.consensus, None, admit, deadline).await??;
         Ok(())
     }
 
@@ -232,13 +242,7 @@ impl LoopContext {
         loop {
             wakeups::next(RECORD_INTERVAL).await;
             let acknowledged: Vec<_> = self.consensus.acknowledged().into_iter().collect();
-            // The entry that wrote the last record does not count as a change. Otherwise an idle control plane would
-            // write for ever.
-            let is_news = |(peer, last): &(PeerId, LogPosition)| {
-                let recorded = self.replica.read(|state| state.acknowledged(*peer));
-                last.term > recorded.term || last.index > recorded.index + 1
-            };
-            if !acknowledged.iter().any(is_news) {
+            if !acknowledged.iter().any(|(peer, last)| self.is_newer_than_recorded(*peer, *last)) {
                 continue;
             }
             let Ok(payload) = payload(None, Command::RecordAcknowledged(acknowledged)) else { continue };
@@ -246,6 +250,13 @@ impl LoopContext {
                 debug!(%error, "could not record what peers have acknowledged");
             }
         }
+    }
+
+    /// Whether a peer has acknowledged more than the state records. The entry that wrote the last record does not count.
+    /// Otherwise an idle control plane would write for ever.
+    fn is_newer_than_recorded(&self, peer: PeerId, last: LogPosition) -> bool {
+        let recorded = self.replica.read(|state| state.acknowledged(peer));
+        last.term > recorded.term || last.index > recorded.index + 1
     }
 
     /// Stops this peer if its state differs from the leader's, after writing the differences to a file.
@@ -257,13 +268,13 @@ impl LoopContext {
         let path = self.data.path().join(format!("differences-{index}.txt"));
         let written = path.clone();
         let saved = tokio::task::spawn_blocking(move || durable::write(&written, differences.as_bytes()));
-        let told = match saved.await {
+        let details = match saved.await {
             Ok(Ok(())) => format!("the differences are in {}", path.display()),
             Ok(Err(error)) => format!("the differences could not be saved: {error}"),
             Err(error) => format!("the differences could not be saved: {error}"),
         };
         self.fatal.report(format!(
-            "after entry {index} the state of this peer differs from the leader's; {told}. Remove this peer from the \
+            "after entry {index} the state of this peer differs from the leader's; {details}. Remove this peer from the \
              control plane, and let it join again as a new peer with an empty data directory"
         ));
     }
@@ -305,7 +316,7 @@ impl LoopContext {
     async fn reported_removal(&self) -> String {
         let mut decides_since = None;
         let mut is_settled = false;
-        let mut doubted = BTreeSet::new();
+        let mut warned_of = BTreeSet::new();
         loop {
             let by = self.removed.borrow().clone();
             let names = by.iter().map(|peer| format!("peer {peer}")).collect::<Vec<_>>().join(", ");
@@ -327,7 +338,7 @@ impl LoopContext {
                      were still running, stop it and start this peer again: no data was lost here"
                 );
             }
-            if by != doubted {
+            if by != warned_of {
                 if !by.is_empty() {
                     warn!(
                         by = names,
@@ -335,7 +346,7 @@ impl LoopContext {
                          separate control plane: stop it before this peer restarts"
                     );
                 }
-                doubted = by;
+                warned_of = by;
             }
             wakeups::next(LOOK_INTERVAL).await;
         }
@@ -343,8 +354,9 @@ impl LoopContext {
 
     /// Checks the free space as well, because sled panics when the disk is full instead of reporting it.
     fn why_it_failed(&self, failure: &Failure) -> Stopped {
-        let is_full = || free_bytes(self.data.path()).is_ok_and(|free| free < SpaceWatch::START_BYTES);
-        if failure.is_disk_full || is_full() {
+        let is_disk_full = failure.is_disk_full
+            || free_bytes(self.data.path()).is_ok_and(|free| free < SpaceWatch::START_BYTES);
+        if is_disk_full {
             Stopped::DiskFull(failure.reason.to_string())
         } else {
             Stopped::Failed(failure.reason.to_string())
@@ -395,8 +407,8 @@ pub(super) async fn peers_change(committed: &mut broadcast::Receiver<Committed>)
     loop {
         match committed.recv().await {
             Ok(change) => {
-                let of_peers = |notice: &Notice| matches!(notice, Notice::Peer(_) | Notice::Everything);
-                if change.notices.iter().any(of_peers) {
+                if change.notices.iter().any(|notice| matches!(notice, Notice::Peer(_) | Notice::Everything))
+                {
                     return;
                 }
             }

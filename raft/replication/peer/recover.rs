@@ -149,7 +149,7 @@ async fn salvage(dir: &Path) -> Result<(Arc<Wal>, Store, LogDamage), Error> {
     files::remove_dir(&dir.join(SALVAGED_LOG))?;
     let wal = Wal::open(&WalConfig::new(dir.join(SALVAGED_LOG)), Expected::Nothing, Fatal::new())?;
     if let Some(checkpoint) = applied.position {
-        wal.purge(checkpoint).map_err(|error| store::Error::io("writing to the log", error))?;
+        wal.purge(checkpoint).map_err(log_write_error)?;
     }
     synced(|done| wal.save_vote(Vote { term: vote.term.max(readable.term), ..vote }, done)).await?;
     synced(|done| wal.append(entries, done)).await?;
@@ -158,10 +158,13 @@ async fn salvage(dir: &Path) -> Result<(Arc<Wal>, Store, LogDamage), Error> {
 }
 
 async fn synced(write: impl FnOnce(store::wal::Completion) -> std::io::Result<()>) -> Result<(), Error> {
-    let failed = |error| Error::Store(store::Error::io("writing to the log", error));
     let (done, synced) = oneshot::channel();
-    write(Box::new(move |result| drop(done.send(result)))).map_err(failed)?;
-    synced.await.unwrap_or_else(|error| Err(std::io::Error::other(error))).map_err(failed)
+    write(Box::new(move |result| drop(done.send(result)))).map_err(log_write_error)?;
+    synced.await.unwrap_or_else(|error| Err(std::io::Error::other(error))).map_err(log_write_error)
+}
+
+fn log_write_error(error: std::io::Error) -> Error {
+    Error::Store(store::Error::io("writing to the log", error))
 }
 
 fn nobody(dir: &Path) -> Error {
@@ -278,7 +281,7 @@ impl StoppedPeer {
         let entries = entries.map(|(index, record)| (LogPosition { term, index }, record));
         if self.wal.state().next_index() <= self.last.index {
             // The checkpoint is ahead of the log, as after a conversion or a power failure. The log must not have a hole.
-            self.wal.purge(self.last).map_err(|error| store::Error::io("writing to the log", error))?;
+            self.wal.purge(self.last).map_err(log_write_error)?;
         }
         synced(|done| self.wal.save_vote(Vote { term, committed: false, peer: own.0 }, done)).await?;
         synced(|done| self.wal.append(entries, done)).await?;

@@ -12,7 +12,7 @@ use tracing::warn;
 use super::admission::Admitter;
 use super::{Error, Peer, PeerSetup, loops};
 use crate::engine::consensus::{
-    Applier, LogStore, PeerService, RaftEngine, RaftParts, RaftRuntime, Snapshots, Upkeep,
+    Applier, LogStore, PeerService, RaftEngine, RaftParts, RaftRuntime, ReceiveError, Snapshots, Upkeep,
 };
 use crate::engine::identity::{DataDir, Identity, Origin};
 use crate::engine::network::certificate;
@@ -24,9 +24,9 @@ use crate::engine::network::tls::Tls;
 use crate::engine::store;
 use crate::engine::store::wal::{Expected, Wal, WalConfig};
 use crate::engine::store::{Fatal, Opened, SpaceWatch, Store, StoreConfig};
-use rscaler_model::Neighbour;
 use rscaler_model::secrets;
 use rscaler_model::secrets::SharedKeyring;
+use rscaler_model::{Neighbour, PeerId};
 
 /// How long to ask other peers for a snapshot if this one can't start without it.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
@@ -98,7 +98,7 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
         let snapshot = fetch_snapshot(&snapshots, &links, &neighbours, index).await;
         // Its own comes last, because whatever has damaged the state may have damaged that, too.
         let snapshot = snapshot.or_else(|last| store.current_snapshot().ok_or(last));
-        let snapshot = snapshot.map_err(|last| Error::NoSnapshot { reason, last })?;
+        let snapshot = snapshot.map_err(|last| Error::NoSnapshot { reason, last: last.to_string() })?;
         machine.install(snapshot).await?;
     }
     machine.count_log(wal.clone()).await?;
@@ -254,22 +254,31 @@ pub(super) async fn open_store(
     }
 }
 
+/// Why no other peer sent a snapshot. If several attempts failed, it is the reason of the last one.
+#[derive(Debug, thiserror::Error)]
+enum FetchError {
+    #[error("this peer knows no other peers")]
+    NoOtherPeers,
+    #[error("peer {peer}: {error}")]
+    Failed { peer: PeerId, error: ReceiveError },
+}
+
 /// Asks one peer after the other for a snapshot that contains the entry at `index`.
 async fn fetch_snapshot(
     snapshots: &Snapshots,
     links: &Links,
     neighbours: &[Neighbour],
     index: u64,
-) -> Result<store::SnapshotHandle, String> {
+) -> Result<store::SnapshotHandle, FetchError> {
     let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
-    let mut last = "this peer knows no other peers".to_string();
+    let mut last = FetchError::NoOtherPeers;
     while Instant::now() < deadline && !neighbours.is_empty() {
         for Neighbour { peer, addr, .. } in neighbours {
             match snapshots.fetch(&links.get(*peer, addr, Lane::Bulk), index).await {
                 Ok(snapshot) => return Ok(snapshot),
                 Err(error) => {
                     warn!(%peer, error = &error as &dyn std::error::Error, "could not fetch a snapshot from this peer");
-                    last = format!("peer {peer}: {error}");
+                    last = FetchError::Failed { peer: *peer, error };
                 }
             }
         }

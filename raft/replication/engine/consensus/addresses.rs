@@ -44,12 +44,12 @@ impl RaftEngine {
 
     pub(super) fn hear_address(&self, peer: PeerId, addr: String) {
         if addr.len() <= ADDRESS_BYTES_MAX {
-            self.addresses.lock().told.insert(peer, addr);
+            self.addresses.lock().announced.insert(peer, addr);
         }
     }
 
     pub(super) fn announced_address(&self, peer: PeerId) -> Option<String> {
-        self.addresses.lock().told.get(&peer).cloned()
+        self.addresses.lock().announced.get(&peer).cloned()
     }
 
     /// The peers in the state, with the addresses at which this peer reaches them.
@@ -71,10 +71,10 @@ impl RaftEngine {
         let Some(addr) = self.addresses.lock().own.clone() else { return };
         let has_moved = self.recorded_address(self.local).is_some_and(|recorded| recorded != addr);
         let statuses = self.statuses();
-        let told = statuses
+        let recipients = statuses
             .iter()
             .filter(|(_, status)| status.is_alive() && (has_moved || status.pong.leader.is_none()));
-        let links: Vec<_> = told.filter_map(|(peer, _)| self.link(*peer, Lane::Control)).collect();
+        let links: Vec<_> = recipients.filter_map(|(peer, _)| self.link(*peer, Lane::Control)).collect();
         let request = TellAddress { addr };
         let deadline = Instant::now() + TIMEOUT;
         // An older peer does not understand it, and one that misses it is told again.

@@ -49,28 +49,29 @@ impl RaftEngine {
 
     /// Commits payloads in one write, after the unhurried ones that wait. Returns a result for each of `payloads`.
     pub(super) async fn commit_all(&self, payloads: Vec<Payload>) -> Vec<Proposed> {
-        let mut turn = Arc::clone(&self.unhurried).lock_owned().await;
-        let waiting = std::mem::take(&mut *turn);
+        let mut write_lock = Arc::clone(&self.unhurried).lock_owned().await;
+        let waiting = std::mem::take(&mut *write_lock);
         let (mut all, answers): (Vec<_>, Vec<_>) =
             waiting.into_iter().filter(|(_, answer)| !answer.is_closed()).unzip();
         let count = payloads.len();
         all.extend(payloads);
         let no_room = self.refuses_to_commit().map(Proposed::Refused);
-        let refusal = |payload: &Payload| {
-            if no_room.is_some() && !self.may_use_reserve(payload) {
-                no_room.clone()
-            } else {
-                self.refuse_too_new(payload)
-            }
-        };
-        let refused = all.iter().map(refusal).collect();
+        let refused = all.iter().map(|payload| self.refusal_for(payload, no_room.as_ref())).collect();
         let is_alone = answers.is_empty();
-        let written = write(self.raft.clone(), turn, all, refused, answers);
+        let written = write(self.raft.clone(), write_lock, all, refused, answers);
         if is_alone {
             return written.await;
         }
         // The others need their answers even if this caller stops waiting.
         tokio::spawn(written).await.unwrap_or_else(|_| vec![no_outcome(); count])
+    }
+
+    /// The answer for a payload that must not be written. `no_room` is set while the disks are nearly full.
+    fn refusal_for(&self, payload: &Payload, no_room: Option<&Proposed>) -> Option<Proposed> {
+        match no_room {
+            Some(refusal) if !self.may_use_reserve(payload) => Some(refusal.clone()),
+            _ => self.refuse_too_new(payload),
+        }
     }
 
     /// Whether this payload is committed although the disks are nearly full.
@@ -101,7 +102,7 @@ impl RaftEngine {
 /// Writes the payloads that are not `refused`. The results of the first ones go to `answers`, the others are returned.
 async fn write(
     raft: Raft,
-    turn: OwnedMutexGuard<Unhurried>,
+    write_lock: OwnedMutexGuard<Unhurried>,
     payloads: Vec<Payload>,
     refused: Vec<Option<Proposed>>,
     answers: Vec<oneshot::Sender<Proposed>>,
@@ -113,7 +114,7 @@ async fn write(
     } else {
         raft.client_write_many(taken, WriteOption::default()).await
     };
-    drop(turn);
+    drop(write_lock);
     let mut written = written.unwrap_or_else(|error| stream::once(async { Err(error) }).boxed()).fuse();
     let mut answers = answers.into_iter();
     let mut own = Vec::new();

@@ -74,8 +74,8 @@ pub(super) struct Addresses {
     pub(super) own: Option<String>,
     /// Where the operator says that some peer is.
     pub(super) given: BTreeSet<String>,
-    /// What peers have told of themselves.
-    pub(super) told: BTreeMap<PeerId, String>,
+    /// The addresses that peers have announced for themselves.
+    pub(super) announced: BTreeMap<PeerId, String>,
 }
 
 /// The latest status report of another peer.
@@ -119,9 +119,10 @@ impl RaftEngine {
     pub(crate) fn is_alone(&self) -> bool {
         let mut others = self.member_ids();
         let statuses = self.statuses();
-        let is_empty =
-            |peer| statuses.get(peer).is_some_and(|status| status.is_alive() && status.pong.applied == 0);
-        others.remove(&self.local) && others.iter().all(is_empty)
+        others.remove(&self.local)
+            && others.iter().all(|peer| {
+                statuses.get(peer).is_some_and(|status| status.is_alive() && status.pong.applied == 0)
+            })
     }
 
     /// Asks Raft to create a snapshot. Raft may postpone it.

@@ -63,8 +63,10 @@ async fn send(consensus: &RaftEngine, leader: PeerId, mut batch: Vec<Forward>) {
         Ok(proposed) => {
             let mut proposed = proposed.into_iter();
             for forward in batch {
-                let missing = || Proposed::Unknown("the leader gave too few answers".to_string());
-                let _ = forward.answer.send(Ok(proposed.next().unwrap_or_else(missing)));
+                let result = proposed
+                    .next()
+                    .unwrap_or_else(|| Proposed::Unknown("the leader gave too few answers".to_string()));
+                let _ = forward.answer.send(Ok(result));
             }
         }
         Err(error) => {

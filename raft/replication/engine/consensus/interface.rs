@@ -183,8 +183,9 @@ impl Engine for RaftEngine {
     async fn ask(&self, peer: PeerId, question: Vec<u8>, deadline: Instant) -> Result<Vec<u8>, EngineError> {
         if peer == self.local {
             let answerer = self.answerer.get().map(Arc::clone);
-            let none = || EngineError::Unavailable("this peer is still starting".to_string());
-            let answer = tokio::time::timeout_at(deadline, answerer.ok_or_else(none)?.answer(question)).await;
+            let answerer = answerer
+                .ok_or_else(|| EngineError::Unavailable("this peer is still starting".to_string()))?;
+            let answer = tokio::time::timeout_at(deadline, answerer.answer(question)).await;
             return match answer {
                 Ok(answer) => answer.map_err(EngineError::Refused),
                 Err(_) => Err(EngineError::Unknown("no answer in time".to_string())),

@@ -137,8 +137,9 @@ impl RaftEngine {
     pub(super) fn reaches_majority(&self) -> bool {
         let metrics = self.raft.metrics();
         let voters: Vec<u64> = metrics.borrow_watched().membership_config.membership().voter_ids().collect();
-        let reached = |id: u64| id == self.local.0 || self.is_reached(PeerId(id));
-        voters.iter().filter(|id| reached(**id)).count() > voters.len() / 2
+        let reached =
+            voters.iter().filter(|id| **id == self.local.0 || self.is_reached(PeerId(**id))).count();
+        reached > voters.len() / 2
     }
 
     /// Asks all members for their status. This also keeps the connections open that an election will need.
@@ -224,15 +225,16 @@ impl RaftEngine {
         let metrics = self.raft.metrics();
         let voters: Vec<u64> = metrics.borrow_watched().membership_config.membership().voter_ids().collect();
         let statuses = self.statuses.lock();
-        // A follower hides a leader that does not answer it; see `is_cut_off`.
-        let hides_leader =
-            |status: &&Status| status.pong.term == leadership.term && status.pong.leader.is_none();
         let alive: Vec<&Status> = voters
             .iter()
             .filter_map(|voter| statuses.get(&PeerId(*voter)))
             .filter(|status| status.is_alive())
             .collect();
-        let cut_off = alive.iter().copied().filter(hides_leader).count();
+        // A follower of this term reports no leader if the leader does not answer it; see `is_cut_off`.
+        let cut_off = alive
+            .iter()
+            .filter(|status| status.pong.term == leadership.term && status.pong.leader.is_none())
+            .count();
         // Without this peer, the next leader needs a majority of its own.
         cut_off * 2 > alive.len() && alive.len() * 2 > voters.len()
     }
@@ -302,13 +304,12 @@ impl RaftEngine {
 
     /// Hands leadership to `to`. This peer must be the leader.
     pub(super) async fn transfer_here(&self, to: PeerId, deadline: Instant) -> Result<(), EngineError> {
-        let refused = |why: String| Err(EngineError::Refused(why));
         if !self.metrics().membership_config.membership().voter_ids().any(|voter| voter == to.0) {
-            return refused(format!("peer {to} is not a voter, so it can't lead"));
+            return Err(EngineError::Refused(format!("peer {to} is not a voter, so it can't lead")));
         }
         // Its last status may be from before a restart, so ask it again.
         let Some(link) = self.link(to, Lane::Control) else {
-            return refused(format!("the address of peer {to} is not known"));
+            return Err(EngineError::Refused(format!("the address of peer {to} is not known")));
         };
         let until = deadline.min(Instant::now() + ANSWER_TIMEOUT);
         let applied = self.replica.applied();
@@ -317,7 +318,7 @@ impl RaftEngine {
             let may_wait = Instant::now() + ANSWER_PAUSE * 2 < until;
             match answer {
                 Ok(Pong { refuses: Some(reason), .. }) => {
-                    return refused(format!("peer {to} refuses writes: {reason}"));
+                    return Err(EngineError::Refused(format!("peer {to} refuses writes: {reason}")));
                 }
                 // If it lacks entries, another peer would be elected.
                 Ok(Pong { last_log, .. }) if last_log < applied && may_wait => {
@@ -327,7 +328,8 @@ impl RaftEngine {
                 // It may have just restarted, and this peer may not have reconnected yet.
                 Err(_) if may_wait => tokio::time::sleep(ANSWER_PAUSE).await,
                 Err(error) => {
-                    return refused(format!("peer {to} does not answer, so it can't lead: {error}"));
+                    let why = format!("peer {to} does not answer, so it can't lead: {error}");
+                    return Err(EngineError::Refused(why));
                 }
             }
         }

@@ -64,6 +64,10 @@ fn entries_from(records: Vec<(LogPosition, Record)>) -> io::Result<Vec<Entry>> {
         .collect()
 }
 
+fn invalid_input(error: &rscaler_codec::Error) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidInput, error.to_string())
+}
+
 /// Converts the range to `from..to`.
 fn bounds(range: &impl RangeBounds<u64>) -> (u64, u64) {
     let from = match range.start_bound() {
@@ -161,9 +165,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             match convert::record_from(&entry) {
                 Ok(record) => records.push(record),
                 Err(error) => {
-                    let error = || io::Error::new(io::ErrorKind::InvalidInput, error.to_string());
-                    callback.io_completed(Err(error()));
-                    return Err(error());
+                    callback.io_completed(Err(invalid_input(&error)));
+                    return Err(invalid_input(&error));
                 }
             }
         }

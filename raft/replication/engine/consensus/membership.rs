@@ -40,6 +40,17 @@ pub(super) enum Step {
     HandOver(PeerId),
 }
 
+/// Why a necessary step has to wait.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub(super) enum Blocked {
+    #[error("with peer {0} voting, too few voters would answer")]
+    NoMajorityWith(PeerId),
+    #[error("without peer {0}, too few voters would answer")]
+    NoMajorityWithout(PeerId),
+    #[error("peer {0} leads, and no other voter can take over")]
+    LeaderHasNoSuccessor(PeerId),
+}
+
 /// The information that the leader decides on.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct View {
@@ -77,16 +88,20 @@ impl View {
         self.alive.get(&peer).is_some_and(|last| last + CAUGHT_UP_ENTRIES >= self.last_log)
     }
 
+    fn is_wanted_as_voter(&self, peer: PeerId) -> bool {
+        self.wanted.get(&peer).is_some_and(|(role, _)| *role == PeerRole::Voter)
+    }
+
     /// Selects one of these voters to lead instead of this peer, if possible one that is not drained.
     fn successor(&self, voters: &BTreeSet<PeerId>) -> Option<PeerId> {
-        let stays = |peer: &PeerId| self.wanted.get(peer).is_some_and(|(role, _)| *role == PeerRole::Voter);
         let able = voters.iter().copied().filter(|peer| *peer != self.local && self.has_caught_up(*peer));
-        able.filter(stays).min_by_key(|peer| (self.drained.contains(peer), *peer))
+        able.filter(|peer| self.is_wanted_as_voter(*peer))
+            .min_by_key(|peer| (self.drained.contains(peer), *peer))
     }
 }
 
-/// Decides on the next step, if one is needed. An error is the reason why a necessary step has to wait. Pure.
-pub(super) fn next_step(view: &View) -> Result<Option<Step>, String> {
+/// Decides on the next step, if one is needed. Pure.
+pub(super) fn next_step(view: &View) -> Result<Option<Step>, Blocked> {
     if view.wanted.is_empty() {
         // The control plane has not admitted its first peer yet.
         return Ok(None);
@@ -110,7 +125,7 @@ pub(super) fn next_step(view: &View) -> Result<Option<Step>, String> {
             if view.can_decide(&after) {
                 return Ok(Some(Step::Promote(*peer)));
             }
-            waits = Some(format!("with peer {peer} voting, too few voters would answer"));
+            waits = Some(Blocked::NoMajorityWith(*peer));
         }
     }
     // Handle the other peers first: the leader can go only if another peer can lead.
@@ -127,7 +142,7 @@ pub(super) fn next_step(view: &View) -> Result<Option<Step>, String> {
         let mut after = voters.clone();
         after.remove(peer);
         if after.is_empty() || !view.can_decide(&after) {
-            waits = Some(format!("without peer {peer}, too few voters would answer"));
+            waits = Some(Blocked::NoMajorityWithout(*peer));
             continue;
         }
         if *peer != view.local {
@@ -135,7 +150,7 @@ pub(super) fn next_step(view: &View) -> Result<Option<Step>, String> {
         }
         match view.successor(&after) {
             Some(to) => return Ok(Some(Step::HandOver(to))),
-            None => waits = Some(format!("peer {peer} leads, and no other voter can take over")),
+            None => waits = Some(Blocked::LeaderHasNoSuccessor(*peer)),
         }
     }
     if view.drained.contains(&view.local)
@@ -152,17 +167,17 @@ pub(super) fn next_step(view: &View) -> Result<Option<Step>, String> {
 /// Compares and changes the membership while this peer leads. Runs until it is dropped.
 pub(super) async fn run(consensus: Arc<RaftEngine>) {
     let leadership = consensus.leadership.subscribe();
-    let mut told: Option<String> = None;
+    let mut logged: Option<Blocked> = None;
     loop {
         crate::engine::wakeups::next(LOOK_INTERVAL).await;
         if !leadership.borrow().is_local() {
-            told = None;
+            logged = None;
             continue;
         }
         match next_step(&view(&consensus)) {
-            Ok(None) => told = None,
+            Ok(None) => logged = None,
             Ok(Some(_)) => {
-                told = None;
+                logged = None;
                 // Don't act on an outdated table, which could bring back a removed peer.
                 if !is_current(&consensus).await {
                     continue;
@@ -171,14 +186,16 @@ pub(super) async fn run(consensus: Arc<RaftEngine>) {
                 info!(?step, "changing the membership");
                 match tokio::time::timeout(STEP_TIMEOUT, take(&consensus, &step)).await {
                     Ok(Ok(())) => {}
-                    Ok(Err(error)) => warn!(?step, error, "could not change the membership"),
+                    Ok(Err(error)) => {
+                        warn!(?step, error = error.to_string(), "could not change the membership")
+                    }
                     Err(_) => warn!(?step, "could not change the membership in time"),
                 }
             }
             Err(why) => {
-                if told.as_ref() != Some(&why) {
-                    warn!(why, "a change of membership waits");
-                    told = Some(why);
+                if logged != Some(why) {
+                    warn!(why = why.to_string(), "a change of membership waits");
+                    logged = Some(why);
                 }
             }
         }
@@ -223,30 +240,38 @@ fn view(consensus: &RaftEngine) -> View {
     }
 }
 
-async fn take(consensus: &RaftEngine, step: &Step) -> Result<(), String> {
-    let one = |peer: &PeerId| BTreeSet::from([peer.0]);
-    let node = |peer: &PeerId, addr: &String| BTreeMap::from([(peer.0, PeerAddress { addr: addr.clone() })]);
+fn only_id(peer: &PeerId) -> BTreeSet<u64> {
+    BTreeSet::from([peer.0])
+}
+
+fn only_node(peer: &PeerId, addr: &str) -> BTreeMap<u64, PeerAddress> {
+    BTreeMap::from([(peer.0, PeerAddress { addr: addr.to_string() })])
+}
+
+/// Carries out a step. The error, which is that of the handover or of openraft, is only logged.
+async fn take(consensus: &RaftEngine, step: &Step) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
     let (change, retain) = match step {
         Step::HandOver(to) => {
             let deadline = Instant::now() + STEP_TIMEOUT;
-            return consensus.transfer_here(*to, deadline).await.map_err(|error| error.to_string());
+            return Ok(consensus.transfer_here(*to, deadline).await?);
         }
         Step::EndJoint => (ChangeMembers::AddVoterIds(BTreeSet::new()), true),
-        Step::SetAddr(peer, addr) => (ChangeMembers::SetNodes(node(peer, addr)), true),
-        Step::Add(peer, addr) => (ChangeMembers::AddNodes(node(peer, addr)), true),
-        Step::Promote(peer) => (ChangeMembers::AddVoterIds(one(peer)), true),
-        Step::Demote(peer) => (ChangeMembers::RemoveVoters(one(peer)), true),
+        Step::SetAddr(peer, addr) => (ChangeMembers::SetNodes(only_node(peer, addr)), true),
+        Step::Add(peer, addr) => (ChangeMembers::AddNodes(only_node(peer, addr)), true),
+        Step::Promote(peer) => (ChangeMembers::AddVoterIds(only_id(peer)), true),
+        Step::Demote(peer) => (ChangeMembers::RemoveVoters(only_id(peer)), true),
         Step::Remove(peer) => {
             let votes =
                 consensus.metrics().membership_config.membership().voter_ids().any(|voter| voter == peer.0);
             if votes {
-                (ChangeMembers::RemoveVoters(one(peer)), false)
+                (ChangeMembers::RemoveVoters(only_id(peer)), false)
             } else {
-                (ChangeMembers::RemoveNodes(one(peer)), false)
+                (ChangeMembers::RemoveNodes(only_id(peer)), false)
             }
         }
     };
-    consensus.raft.change_membership(change, retain).await.map(|_| ()).map_err(|error| error.to_string())
+    consensus.raft.change_membership(change, retain).await?;
+    Ok(())
 }
 
 #[cfg(test)]

@@ -9,7 +9,6 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::Instant;
 use tracing::debug;
 
-use super::convert::LogId;
 use super::convert::to_position;
 use super::engine::RaftEngine;
 use super::wire::{AskProgress, Progress};
@@ -30,27 +29,25 @@ pub(super) async fn members(consensus: &RaftEngine) -> Vec<Member> {
     // Use the committed membership, since a change in progress may still fail.
     let membership = metrics.committed_membership_config.membership();
     let configs = membership.get_joint_config();
-    let votes = |id: u64| !configs.is_empty() && configs.iter().all(|voters| voters.contains(&id));
-    let known = |peer: PeerId| {
-        let own = consensus.progress_of(peer);
-        let leaders = asked.iter().find(|progress| progress.peer == peer);
-        // A peer knows its own progress best.
-        if peer == consensus.local { own } else { leaders.copied().unwrap_or(own) }
-    };
-    let member = |(id, addr): (u64, String)| {
-        let Progress { peer, answers, last_log, applied } = known(PeerId(id));
-        Member {
+    let mut members = Vec::new();
+    for (id, node) in membership.nodes() {
+        let peer = PeerId(*id);
+        let known_here = consensus.progress_of(peer);
+        // The leader's report is used for the other peers. This peer knows its own progress best.
+        let reported = asked.iter().find(|progress| progress.peer == peer && peer != consensus.local);
+        let Progress { answers, last_log, applied, .. } = reported.copied().unwrap_or(known_here);
+        members.push(Member {
             peer,
-            addr,
-            voter: votes(id),
-            is_counted: configs.iter().any(|voters| voters.contains(&id)),
+            addr: node.addr.clone(),
+            voter: !configs.is_empty() && configs.iter().all(|voters| voters.contains(id)),
+            is_counted: configs.iter().any(|voters| voters.contains(id)),
             answers,
             last_log,
             applied,
             refuses: consensus.refusal_of(peer),
-        }
-    };
-    membership.nodes().map(|(id, node)| member((*id, node.addr.clone()))).collect()
+        });
+    }
+    members
 }
 
 /// Asks the leader for the progress of all members. Returns nothing if this peer is the leader, or if the leader does
@@ -103,9 +100,11 @@ impl RaftEngine {
         let (Some(committed), Some(all)) = (&metrics.local_committed, &metrics.replication) else {
             return BTreeMap::new();
         };
-        // Another leader could still remove uncommitted entries.
-        let last = |id: &LogId| to_position(*id).min(to_position(*committed));
-        all.iter().filter_map(|(peer, id)| Some((PeerId(*peer), last(id.as_ref()?)))).collect()
+        // Counts entries only up to the committed one, because another leader could still remove later ones.
+        let committed = to_position(*committed);
+        all.iter()
+            .filter_map(|(peer, id)| Some((PeerId(*peer), to_position((*id)?).min(committed))))
+            .collect()
     }
 
     /// The index of an entry that every peer has on its disk, according to the state. It may be some seconds old.

@@ -17,10 +17,14 @@ pub(super) const QUEUE_MAX: usize = 4096;
 /// How long one round may take before it is tried again.
 const ROUND_MAX: Duration = Duration::from_millis(500);
 const PAUSE: Duration = Duration::from_millis(10);
+const NOT_CONFIRMED: &str = "no leader could confirm that it still leads";
+
+fn unavailable(why: &str) -> EngineError {
+    EngineError::Unavailable(why.to_string())
+}
 
 /// Waits for a round that begins after this call. Returns the index up to which the state must be applied.
 pub(super) async fn ask(reads: &mpsc::Sender<ReadRequest>, deadline: Instant) -> Result<u64, EngineError> {
-    let unavailable = |why: &str| EngineError::Unavailable(why.to_string());
     let (answer, answered) = oneshot::channel();
     let asked = tokio::time::timeout_at(deadline, reads.send(ReadRequest { deadline, answer })).await;
     asked
@@ -64,13 +68,12 @@ async fn confirm(
         if let Some(index) = index {
             return Ok(index);
         }
-        let why = || EngineError::Unavailable("no leader could confirm that it still leads".to_string());
         let now = Instant::now();
         for late in waiting.extract_if(.., |request| request.deadline <= now) {
-            let _ = late.answer.send(Err(why()));
+            let _ = late.answer.send(Err(unavailable(NOT_CONFIRMED)));
         }
         if now >= deadline || waiting.is_empty() {
-            return Err(why());
+            return Err(unavailable(NOT_CONFIRMED));
         }
         let _ = tokio::time::timeout(PAUSE, leadership.changed()).await;
     }

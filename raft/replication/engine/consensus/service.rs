@@ -76,13 +76,16 @@ impl PeerService {
     }
 
     fn started(&self) -> Result<&Started, Failure> {
-        let starting = || Failure::new(FailureCode::Unavailable, "this peer is still starting");
-        self.started.get().ok_or_else(starting)
+        self.started.get().ok_or_else(still_starting)
     }
 
     fn consensus(&self) -> Result<&Arc<RaftEngine>, Failure> {
         self.started().map(|started| &started.consensus)
     }
+}
+
+fn still_starting() -> Failure {
+    Failure::new(FailureCode::Unavailable, "this peer is still starting")
 }
 
 fn stopped(error: impl std::fmt::Display) -> Failure {
@@ -323,8 +326,8 @@ impl PeerService {
     }
 
     async fn address(&self, mut request: Incoming) {
-        let answer = request.read::<TellAddress>().and_then(|told| {
-            self.consensus()?.hear_address(request.from, told.addr);
+        let answer = request.read::<TellAddress>().and_then(|announced| {
+            self.consensus()?.hear_address(request.from, announced.addr);
             Ok(())
         });
         request.answer::<TellAddress>(answer).await;
@@ -348,9 +351,8 @@ impl PeerService {
     async fn ask(&self, mut request: Incoming) {
         let answer = async {
             let ask: AskPeer = request.read()?;
-            let answerer = self.consensus()?.answerer.get();
-            let none = || Failure::new(FailureCode::Unavailable, "this peer is still starting");
-            let answer = Arc::clone(answerer.ok_or_else(none)?).answer(ask.question.0.to_vec()).await;
+            let answerer = self.consensus()?.answerer.get().ok_or_else(still_starting)?;
+            let answer = Arc::clone(answerer).answer(ask.question.0.to_vec()).await;
             answer.map(|bytes| Blob(bytes.into())).map_err(|why| Failure::new(FailureCode::Refused, why))
         };
         let answer = answer.await;

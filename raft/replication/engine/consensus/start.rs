@@ -141,12 +141,11 @@ impl RaftEngine {
     /// # Errors
     /// [`Error::Initialize`].
     pub async fn initialize(&self, addr: &str) -> Result<(), Error> {
-        let failed = |error: String| Error::Initialize(error);
-        if self.raft.is_initialized().await.map_err(|error| failed(error.to_string()))? {
+        if self.raft.is_initialized().await.map_err(|error| Error::Initialize(error.to_string()))? {
             return Ok(());
         }
         let members = BTreeMap::from([(self.local.0, PeerAddress { addr: addr.to_string() })]);
-        self.raft.initialize(members).await.map_err(|error| failed(error.to_string()))
+        self.raft.initialize(members).await.map_err(|error| Error::Initialize(error.to_string()))
     }
 
     /// If the log names this peer alone but the state still has others, as after a recovery, waits until the log is applied. Until
@@ -160,11 +159,9 @@ impl RaftEngine {
         if !is_only_member || self.replica.read(|state| state.peers().all(|(peer, _)| peer == self.local)) {
             return Ok(());
         }
-        let is_applied = |metrics: &Metrics| {
-            metrics.current_leader == Some(local)
-                && metrics.last_applied.map(|entry| entry.index) == metrics.last_log_index
-        };
-        let applied = self.raft.wait(Some(RECOVERY_MAX)).metrics(is_applied, "the log is applied").await;
+        let wait = self.raft.wait(Some(RECOVERY_MAX));
+        let applied =
+            wait.metrics(|metrics| leads_with_log_applied(metrics, local), "the log is applied").await;
         applied.map(drop).map_err(|error| Error::Fatal(error.to_string()))
     }
 
@@ -183,4 +180,9 @@ impl RaftEngine {
             warn!(%error, "Raft did not stop in order");
         }
     }
+}
+
+fn leads_with_log_applied(metrics: &Metrics, peer: u64) -> bool {
+    metrics.current_leader == Some(peer)
+        && metrics.last_applied.map(|entry| entry.index) == metrics.last_log_index
 }

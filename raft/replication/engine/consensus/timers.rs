@@ -43,7 +43,6 @@ impl Timers {
         self,
         log_entries_kept: u64,
     ) -> Result<openraft::Config, openraft::ConfigError> {
-        let millis = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
         openraft::Config {
             cluster_name: "rscaler".to_string(),
             heartbeat_interval: millis(self.heartbeat),
@@ -61,4 +60,8 @@ impl Timers {
         }
         .validate()
     }
+}
+
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

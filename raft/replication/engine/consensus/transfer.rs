@@ -125,12 +125,11 @@ impl Snapshots {
 
     /// Reads a part for another peer.
     pub(super) async fn part(&self, request: SnapshotPart) -> Result<Blob, Failure> {
-        let gone = || {
-            Failure::new(FailureCode::Unavailable, format!("there is no snapshot {} any more", request.id))
-        };
         let snapshot = match request.id {
             OF_NONE => None,
-            id => Some(self.store.snapshot(id).ok_or_else(gone)?),
+            id => Some(self.store.snapshot(id).ok_or_else(|| {
+                Failure::new(FailureCode::Unavailable, format!("there is no snapshot {id} any more"))
+            })?),
         };
         let blocks = self.store.blocks().clone();
         let read = self.store.blocking(move || match (request.part, snapshot) {

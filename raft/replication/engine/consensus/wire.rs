@@ -100,18 +100,18 @@ impl Append {
     }
 
     pub(crate) fn into_raft(self) -> Result<AppendRequest, rscaler_codec::Error> {
-        // openraft expects entries without gaps.
-        let corrupt =
-            |detail: String| rscaler_codec::Error::Corrupt { what: "entries of the log".to_string(), detail };
-        let ends = || corrupt("no entry can follow the largest possible index".to_string());
-        let first = self.prev.map_or(Some(0), |prev| prev.index.checked_add(1)).ok_or_else(ends)?;
+        // Checks that the entries have no gaps, because openraft expects that.
+        let first = self.prev.map_or(Some(0), |prev| prev.index.checked_add(1)).ok_or_else(index_overflow)?;
         for (next, entry) in (first..u64::MAX).zip(&self.entries) {
             if entry.position.index != next {
-                return Err(corrupt(format!("found entry {}, expected {next}", entry.position.index)));
+                return Err(corrupt_entries(format!(
+                    "found entry {}, expected {next}",
+                    entry.position.index
+                )));
             }
         }
         if u64::MAX - first < self.entries.len() as u64 {
-            return Err(ends());
+            return Err(index_overflow());
         }
         Ok(AppendRequest {
             vote: self.vote.into(),
@@ -120,6 +120,14 @@ impl Append {
             leader_commit: self.committed.map(to_log_id),
         })
     }
+}
+
+fn corrupt_entries(detail: String) -> rscaler_codec::Error {
+    rscaler_codec::Error::Corrupt { what: "entries of the log".to_string(), detail }
+}
+
+fn index_overflow() -> rscaler_codec::Error {
+    corrupt_entries("no entry can follow the largest possible index".to_string())
 }
 
 /// The answer to [`Append`].

@@ -134,10 +134,10 @@ struct TlsWire {
 impl Dialer {
     /// Connects as the peer of `tls`. Connections run on `runtime` until `stop` is cancelled.
     pub fn new(tls: Arc<Tls>, boot: u128, runtime: Handle, stop: CancellationToken) -> Arc<Dialer> {
-        let (removed, told_removed) = watch::channel(BTreeSet::new());
-        let (forgot, told_forgot) = watch::channel(None);
+        let (removed, removed_receiver) = watch::channel(BTreeSet::new());
+        let (forgot, forgot_receiver) = watch::channel(None);
         let wire = Arc::new(TlsWire { tls, boot, removed, forgot });
-        Arc::new(Dialer { wire, runtime, stop, removed: told_removed, forgot: told_forgot })
+        Arc::new(Dialer { wire, runtime, stop, removed: removed_receiver, forgot: forgot_receiver })
     }
 
     /// Connects with another implementation of [`Wire`], for simulations.
@@ -378,24 +378,43 @@ impl Wire for TlsWire {
     }
 }
 
-impl TlsWire {
-    async fn dial(&self, target: PeerId, addr: &str) -> Result<Connected, String> {
-        let describe =
-            |what: &str, error: &dyn fmt::Display| format!("peer {target} at {addr}: {what}: {error}");
-        // A proxy before a port at which nobody listens accepts the connection, and then closes it.
-        let failed = |what: &str, error: std::io::Error| match error.kind() {
+/// The peer and the address of an attempt to connect, for its error messages.
+#[derive(Clone, Copy)]
+struct Destination<'a> {
+    target: PeerId,
+    addr: &'a str,
+}
+
+impl Destination<'_> {
+    fn describe(self, what: &str, error: &dyn fmt::Display) -> String {
+        let Destination { target, addr } = self;
+        format!("peer {target} at {addr}: {what}: {error}")
+    }
+
+    /// Reports a connection that is closed at once as [`HUNG_UP`], too. A proxy in front of a port at which nobody listens
+    /// accepts the connection, and then closes it.
+    fn describe_io(self, what: &str, error: &std::io::Error) -> String {
+        match error.kind() {
             ErrorKind::ConnectionRefused
             | ErrorKind::ConnectionReset
             | ErrorKind::BrokenPipe
-            | ErrorKind::UnexpectedEof => describe(what, &HUNG_UP),
-            _ => describe(what, &error),
-        };
-        let tcp = TcpStream::connect(addr).await.map_err(|e| failed("no connection", e))?;
-        tcp.set_nodelay(true).map_err(|e| describe("no connection", &e))?;
+            | ErrorKind::UnexpectedEof => self.describe(what, &HUNG_UP),
+            _ => self.describe(what, error),
+        }
+    }
+}
+
+impl TlsWire {
+    async fn dial(&self, target: PeerId, addr: &str) -> Result<Connected, String> {
+        let destination = Destination { target, addr };
+        let tcp = TcpStream::connect(addr)
+            .await
+            .map_err(|error| destination.describe_io("no connection", &error))?;
+        tcp.set_nodelay(true).map_err(|error| destination.describe("no connection", &error))?;
         let mut stream = TlsConnector::from(self.tls.client())
             .connect(self.tls.name_of(target), tcp)
             .await
-            .map_err(|e| failed("no secure connection", e))?;
+            .map_err(|error| destination.describe_io("no secure connection", &error))?;
         let certificate = stream
             .get_ref()
             .1
@@ -431,7 +450,7 @@ impl TlsWire {
                     }
                     _ => {}
                 }
-                return Err(describe("refused", &error));
+                return Err(destination.describe("refused", &error));
             }
         }
         let tls = Arc::clone(&self.tls);

@@ -160,15 +160,16 @@ async fn ask<R: Request>(
     stream: &mut TlsStream<TcpStream>,
     request: &R,
 ) -> Result<R::Answer, Error> {
-    let addr = || addr.to_string();
-    exchange(stream, request, ANSWER_BYTES_MAX, ANSWER_MAX).await.map_err(
-        |error: ExchangeError| match error {
-            ExchangeError::Frame(source) => Error::Broken { addr: addr(), source: Some(source) },
-            ExchangeError::Closed => Error::Broken { addr: addr(), source: None },
-            ExchangeError::Format(source) => Error::Answer { addr: addr(), source },
-            ExchangeError::Failed(failure) => Error::Failed { addr: addr(), failure },
-        },
-    )
+    let answer = exchange(stream, request, ANSWER_BYTES_MAX, ANSWER_MAX).await;
+    answer.map_err(|error: ExchangeError| {
+        let addr = addr.to_string();
+        match error {
+            ExchangeError::Frame(source) => Error::Broken { addr, source: Some(source) },
+            ExchangeError::Closed => Error::Broken { addr, source: None },
+            ExchangeError::Format(source) => Error::Answer { addr, source },
+            ExchangeError::Failed(failure) => Error::Failed { addr, failure },
+        }
+    })
 }
 
 async fn connect(addr: &str) -> Result<TlsStream<TcpStream>, Error> {

@@ -67,6 +67,45 @@ impl Default for Limits {
     }
 }
 
+/// Why the server ended a connection. It is only logged; "it" in a message is the client.
+#[derive(Debug, thiserror::Error)]
+enum ConnectionError {
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    #[error(transparent)]
+    Tls(#[from] rustls::Error),
+    #[error(transparent)]
+    Frame(#[from] frame::Error),
+    #[error(transparent)]
+    Format(#[from] rscaler_codec::Error),
+    #[error(transparent)]
+    Refused(Failure),
+    #[error("no handshake within {0:?}")]
+    HandshakeTimeout(Duration),
+    #[error("no greeting within {0:?}")]
+    GreetingTimeout(Duration),
+    #[error("it asks for no protocol of peers")]
+    NoProtocol,
+    #[error("it shows no certificate")]
+    NoCertificate,
+    #[error("its certificate is no peer's")]
+    NotAPeer,
+    #[error("it sent no greeting")]
+    NoGreeting,
+    #[error("the other side does not read the answer")]
+    AnswerNotRead,
+    #[error("peer {peer} has {count} connections, more than it needs")]
+    TooManyConnections { peer: PeerId, count: usize },
+    #[error("peer {0} is no longer trusted, or has to greet again")]
+    NoLongerTrusted(PeerId),
+    #[error("it sent an answer instead of a request")]
+    UnexpectedAnswer,
+    #[error("log entries are no longer accepted")]
+    AppendsClosed,
+    #[error("it has read no answers for {0:?}")]
+    Stalled(Duration),
+}
+
 const HELLO_BYTES_MAX: usize = 4 << 10;
 const JOIN_BYTES_MAX: usize = 64 << 10;
 
@@ -84,7 +123,8 @@ struct Shared {
     stop: CancellationToken,
     connections: TaskTracker,
     per_peer: Mutex<HashMap<PeerId, usize>>,
-    strangers: Mutex<VecDeque<CancellationToken>>,
+    /// Cancels each connection that has not authenticated yet or wants to join, the oldest first.
+    unauthenticated: Mutex<VecDeque<CancellationToken>>,
 }
 
 impl Server {
@@ -105,7 +145,7 @@ impl Server {
             stop,
             connections: TaskTracker::new(),
             per_peer: Mutex::default(),
-            strangers: Mutex::default(),
+            unauthenticated: Mutex::default(),
         };
         Server { listener, shared: Arc::new(shared) }
     }
@@ -133,18 +173,18 @@ impl Server {
                 debug!(%from, "too many connections, closed a new one");
                 continue;
             };
-            let stranger = shared.receive_stranger();
+            let slot = shared.take_unauthenticated_slot();
             let this = Arc::clone(&shared);
             shared.connections.spawn(async move {
                 let _connection = connection;
-                let evicted = stranger.token.clone();
+                let evicted = slot.token.clone();
                 tokio::select! {
                     biased;
                     () = this.stop.cancelled() => {}
                     () = evicted.cancelled() => debug!(%from, "too many connections without a handshake, closed the oldest"),
-                    ended = Arc::clone(&this).serve(tcp, stranger) => match ended {
+                    ended = Arc::clone(&this).serve(tcp, slot) => match ended {
                         Ok(()) => debug!(%from, "connection ended"),
-                        Err(error) => debug!(%from, error, "connection ended"),
+                        Err(error) => debug!(%from, error = error.to_string(), "connection ended"),
                     }
                 }
             });
@@ -164,66 +204,70 @@ impl Server {
 }
 
 impl Shared {
-    fn receive_stranger(self: &Arc<Self>) -> Stranger {
+    /// Counts a new connection as unauthenticated. If there are too many, the oldest are closed.
+    fn take_unauthenticated_slot(self: &Arc<Self>) -> UnauthenticatedSlot {
         let token = CancellationToken::new();
-        let mut strangers = self.strangers.lock();
-        strangers.push_back(token.clone());
-        while strangers.len() > self.limits.strangers_max {
-            let Some(oldest) = strangers.pop_front() else { break };
+        let mut tokens = self.unauthenticated.lock();
+        tokens.push_back(token.clone());
+        while tokens.len() > self.limits.strangers_max {
+            let Some(oldest) = tokens.pop_front() else { break };
             oldest.cancel();
         }
-        Stranger { shared: Arc::clone(self), token }
+        UnauthenticatedSlot { shared: Arc::clone(self), token }
     }
 
-    async fn serve(self: Arc<Self>, tcp: TcpStream, stranger: Stranger) -> Result<(), String> {
+    async fn serve(
+        self: Arc<Self>,
+        tcp: TcpStream,
+        slot: UnauthenticatedSlot,
+    ) -> Result<(), ConnectionError> {
         let handshake_max = self.limits.handshake_max;
         // Must happen before the other side reads where its log ends.
         let noted = self.tls.known().acknowledged().noted();
         let secured = tokio::time::timeout(handshake_max, self.secure(tcp));
         let (stream, joins) =
-            secured.await.map_err(|_| format!("no handshake within {handshake_max:?}"))??;
+            secured.await.map_err(|_| ConnectionError::HandshakeTimeout(handshake_max))??;
         if joins {
             // A joining peer counts as a stranger until the connection ends.
             let ended = self.serve_joiner(stream).await;
-            drop(stranger);
+            drop(slot);
             return ended;
         }
         let greeted = tokio::time::timeout(handshake_max, self.greet(stream, &noted));
         let (stream, certificate) =
-            greeted.await.map_err(|_| format!("no greeting within {handshake_max:?}"))??;
-        drop(stranger);
+            greeted.await.map_err(|_| ConnectionError::GreetingTimeout(handshake_max))??;
+        drop(slot);
         let _counted = self.count(certificate.peer)?;
         let known = self.tls.known();
         let may_ask =
             |kind: Kind| kind.is_for_all_of_raft() || known.standing(&certificate) == Standing::Member;
         let refused = known.refused(&certificate, noted.judges());
-        requests::serve(stream, certificate.peer, may_ask, refused, self.limits, &self.service).await
+        requests::serve_peer(stream, certificate.peer, may_ask, refused, self.limits, &self.service).await
     }
 
     /// Does the TLS handshake for the protocol that the client asks for. The flag is true if the client wants to join.
-    async fn secure(&self, tcp: TcpStream) -> Result<(TlsStream<TcpStream>, bool), String> {
-        tcp.set_nodelay(true).map_err(|error| error.to_string())?;
-        let start = LazyConfigAcceptor::new(Acceptor::default(), tcp).await.map_err(|e| e.to_string())?;
+    async fn secure(&self, tcp: TcpStream) -> Result<(TlsStream<TcpStream>, bool), ConnectionError> {
+        tcp.set_nodelay(true)?;
+        let start = LazyConfigAcceptor::new(Acceptor::default(), tcp).await?;
         let hello = start.client_hello();
         // Any other protocol, such as HTTP, is refused in the handshake. That tells the client that this is the wrong
         // port.
         let joins = match hello.alpn().into_iter().flatten().next() {
             Some(protocol) => protocol != tls::PEER_PROTOCOL,
-            None => return Err("it asks for no protocol of peers".to_string()),
+            None => return Err(ConnectionError::NoProtocol),
         };
         let config = if joins { self.tls.joiners() } else { self.tls.peers() };
-        let stream = start.into_stream(config).await.map_err(|error| error.to_string())?;
+        let stream = start.into_stream(config).await?;
         Ok((stream, joins))
     }
 
     /// Serves at most one request for a proof, and then one request to join.
-    async fn serve_joiner(&self, mut stream: TlsStream<TcpStream>) -> Result<(), String> {
-        let binding = tls::binding(stream.get_ref().1).map_err(|error| error.to_string())?;
+    async fn serve_joiner(&self, mut stream: TlsStream<TcpStream>) -> Result<(), ConnectionError> {
+        let binding = tls::binding(stream.get_ref().1)?;
         let handshake_max = self.limits.handshake_max;
         let bounds = Bounds { bytes_max: JOIN_BYTES_MAX, idle_max: handshake_max, stall_max: handshake_max };
         for _ in 0..2 {
-            let frame = frame::read(&mut stream, bounds).await.map_err(|e| e.to_string())?;
-            let Some(frame) = frame else { return Ok(()) };
+            let Some(frame) = frame::read(&mut stream, bounds).await? else { return Ok(()) };
             let service = Arc::clone(&self.service);
             let (answer, ends) = match frame.kind {
                 Ok(Kind::Challenge) => {
@@ -259,10 +303,11 @@ impl Shared {
         &self,
         answered: impl Future<Output = Result<R::Answer, Failure>>,
     ) -> Result<Vec<u8>, Failure> {
-        let late =
-            || Failure::new(FailureCode::Unavailable, "the control plane did not decide in time: try again");
-        let answer = tokio::time::timeout(self.limits.join_max, answered).await.map_err(|_| late())??;
-        Ok(message::encode(R::SCHEMA, &answer)?)
+        let Ok(answer) = tokio::time::timeout(self.limits.join_max, answered).await else {
+            let message = "the control plane did not decide in time: try again";
+            return Err(Failure::new(FailureCode::Unavailable, message));
+        };
+        Ok(message::encode(R::SCHEMA, &answer?)?)
     }
 
     /// Checks the peer's identity, the versions of the protocol that it speaks and, if this peer can tell already,
@@ -271,21 +316,20 @@ impl Shared {
         &self,
         mut stream: TlsStream<TcpStream>,
         noted: &AcknowledgedAt,
-    ) -> Result<(TlsStream<TcpStream>, PeerCertificate), String> {
+    ) -> Result<(TlsStream<TcpStream>, PeerCertificate), ConnectionError> {
         let certificate = stream
             .get_ref()
             .1
             .peer_certificates()
             .and_then(|chain| chain.first())
-            .ok_or("it shows no certificate")
+            .ok_or(ConnectionError::NoCertificate)
             .and_then(|certificate| {
-                PeerCertificate::read(certificate).map_err(|_| "its certificate is no peer's")
+                PeerCertificate::read(certificate).map_err(|_| ConnectionError::NotAPeer)
             })?;
         let handshake_max = self.limits.handshake_max;
         let bounds = Bounds { bytes_max: HELLO_BYTES_MAX, idle_max: handshake_max, stall_max: handshake_max };
-        let frame = frame::read(&mut stream, bounds).await.map_err(|error| error.to_string())?;
-        let Some(frame) = frame else { return Err("it sent no greeting".to_string()) };
-        match self.judge(&frame, &certificate, noted) {
+        let frame = frame::read(&mut stream, bounds).await?.ok_or(ConnectionError::NoGreeting)?;
+        match self.check_greeting(&frame, &certificate, noted) {
             Ok(protocol) => {
                 let welcome = Welcome {
                     protocol,
@@ -293,25 +337,25 @@ impl Shared {
                     boot: self.boot,
                     last: self.tls.known().acknowledged().last(),
                 };
-                let body = message::encode(Hello::SCHEMA, &welcome).map_err(|error| error.to_string())?;
+                let body = message::encode(Hello::SCHEMA, &welcome)?;
                 self.send_last(&mut stream, &Frame::answer(frame.req, Kind::Hello, GROUP, body)).await?;
                 Ok((stream, certificate))
             }
             Err(why) => {
                 warn!(peer = %certificate.peer, reason = why.message, "a peer's connection is refused");
                 self.send_last(&mut stream, &failure(frame.req, &why)).await?;
-                Err(why.message)
+                Err(ConnectionError::Refused(why))
             }
         }
     }
 
-    fn judge(
+    /// Returns the version of the protocol for this connection, or the reason to refuse it.
+    fn check_greeting(
         &self,
         frame: &Frame,
         certificate: &PeerCertificate,
         noted: &AcknowledgedAt,
     ) -> Result<u16, Failure> {
-        let refused = |message: String| Failure::new(FailureCode::Refused, message);
         if frame.kind != Ok(Kind::Hello) {
             return Err(refused("the first frame must be a greeting".to_string()));
         }
@@ -355,44 +399,52 @@ impl Shared {
         }
     }
 
-    async fn send_last(&self, stream: &mut TlsStream<TcpStream>, frame: &Frame) -> Result<(), String> {
+    async fn send_last(
+        &self,
+        stream: &mut TlsStream<TcpStream>,
+        frame: &Frame,
+    ) -> Result<(), ConnectionError> {
         let sent = async {
             frame::write(stream, frame).await?;
             stream.flush().await.map_err(frame::Error::from)
         };
         match tokio::time::timeout(self.limits.stall_max, sent).await {
-            Ok(sent) => sent.map_err(|error| error.to_string()),
-            Err(_) => Err("the other side does not read the answer".to_string()),
+            Ok(sent) => Ok(sent?),
+            Err(_) => Err(ConnectionError::AnswerNotRead),
         }
     }
 
-    fn count(self: &Arc<Self>, peer: PeerId) -> Result<Counted, String> {
+    fn count(self: &Arc<Self>, peer: PeerId) -> Result<Counted, ConnectionError> {
         let mut counts = self.per_peer.lock();
         let count = counts.entry(peer).or_default();
         if *count >= self.limits.per_peer_max {
-            return Err(format!("peer {peer} has {count} connections, more than it needs"));
+            return Err(ConnectionError::TooManyConnections { peer, count: *count });
         }
         *count += 1;
         Ok(Counted { shared: Arc::clone(self), peer })
     }
 }
 
+fn refused(message: String) -> Failure {
+    Failure::new(FailureCode::Refused, message)
+}
+
 fn read<R: Request>(frame: &Frame) -> Result<R, Failure> {
     Ok(message::decode(R::SCHEMA, &frame.body)?)
 }
 
-/// A connection that has not authenticated yet, or wants to join.
-struct Stranger {
+/// Counts a connection that has not authenticated yet, or wants to join, until it is dropped.
+struct UnauthenticatedSlot {
     shared: Arc<Shared>,
     token: CancellationToken,
 }
 
-impl Drop for Stranger {
+impl Drop for UnauthenticatedSlot {
     fn drop(&mut self) {
         // A cancelled token was already removed from the list. Tokens are equal if they cancel the same thing.
-        let mut strangers = self.shared.strangers.lock();
-        if let Some(at) = strangers.iter().position(|token| *token == self.token) {
-            strangers.remove(at);
+        let mut tokens = self.shared.unauthenticated.lock();
+        if let Some(at) = tokens.iter().position(|token| *token == self.token) {
+            tokens.remove(at);
         }
     }
 }

@@ -150,8 +150,10 @@ impl Rows {
         puts: u64,
         moved: impl Fn(),
     ) -> Result<(), Error> {
-        let in_order = |RowChange { key, value }| ((layers::order(&key).0, key), value);
-        let changes: BTreeMap<_, _> = changes.into_iter().map(in_order).collect();
+        let changes: BTreeMap<_, _> = changes
+            .into_iter()
+            .map(|RowChange { key, value }| ((layers::order(&key).0, key), value))
+            .collect();
         let mut generation = self.record.generation.clone();
         let mut batch = Batch::default();
         let mut layer = self.layers.begin(&generation.layers);
@@ -244,25 +246,13 @@ impl Rows {
     }
 
     fn in_sled(&self, generation: &Generation) -> impl Iterator<Item = Result<Row, Error>> + use<> {
-        let mut entries = self.range(generation.number);
-        let mut joiner = Joiner::default();
-        let mut found = 0;
-        let written = generation.parts;
-        let mut row = move || {
-            for entry in &mut entries {
-                let (key, value) = entry?;
-                found += 1;
-                if let Some(row) = joiner.add(Part::read(&key, &value)?)? {
-                    return Ok(Some(row));
-                }
-            }
-            joiner.finish()?;
-            match std::mem::replace(&mut found, written) {
-                found if found == written => Ok(None),
-                found => Err(corrupt(format!("it has {found} parts of rows where {written} were written"))),
-            }
+        let mut rows = SledRows {
+            entries: self.range(generation.number),
+            joiner: Joiner::default(),
+            parts_found: 0,
+            parts_written: generation.parts,
         };
-        std::iter::from_fn(move || row().transpose())
+        std::iter::from_fn(move || rows.next_row().transpose())
     }
 
     /// Begins to write other rows next to the current ones. No checkpoint may be written before they are switched to.
@@ -393,6 +383,33 @@ impl Rows {
     pub(super) fn use_copy(&mut self, db: &Arc<dyn Database>) -> Result<(), Error> {
         *self = Rows::open(db, self.layers.clone())?;
         Ok(())
+    }
+}
+
+/// Reads the rows of a generation in sled, and checks at the end that no part is missing.
+struct SledRows {
+    entries: Entries,
+    joiner: Joiner,
+    parts_found: u64,
+    parts_written: u64,
+}
+
+impl SledRows {
+    fn next_row(&mut self) -> Result<Option<Row>, Error> {
+        for entry in &mut self.entries {
+            let (key, value) = entry?;
+            self.parts_found += 1;
+            if let Some(row) = self.joiner.add(Part::read(&key, &value)?)? {
+                return Ok(Some(row));
+            }
+        }
+        self.joiner.finish()?;
+        let written = self.parts_written;
+        // Corrects the count, so that a difference is reported only once, and the iteration then ends.
+        match std::mem::replace(&mut self.parts_found, written) {
+            found if found == written => Ok(None),
+            found => Err(corrupt(format!("it has {found} parts of rows where {written} were written"))),
+        }
     }
 }
 

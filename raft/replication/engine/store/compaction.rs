@@ -107,16 +107,16 @@ impl Compacted {
         let spare = self.garbage_bytes;
         let free = self.volume.free_bytes(&self.dir)?;
         let percent = self.copy_percent;
-        let judge = |live: u64| judge(garbage, size, live, live * percent / 100, free, spare);
+        let verdict_for = |live: u64| judge(garbage, size, live, live * percent / 100, free, spare);
         let had_no_room = self
             .no_room
             .is_some_and(|(size_then, free_then)| size <= size_then + spare && free <= free_then + spare);
-        if had_no_room || judge(self.live_bytes) == Verdict::Keep {
+        if had_no_room || verdict_for(self.live_bytes) == Verdict::Keep {
             return Ok(false);
         }
         let live = find_live()?;
         self.live_bytes = live;
-        let verdict = judge(live);
+        let verdict = verdict_for(live);
         self.no_room = (verdict == Verdict::NoRoom).then_some((size, free));
         let what = self.dir.file_name().unwrap_or_default().to_string_lossy();
         match verdict {

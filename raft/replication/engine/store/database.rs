@@ -116,14 +116,15 @@ impl Database {
             pulse,
             fatal,
         });
-        let spawn = |worker: Worker| {
-            let shared = Arc::clone(&shared);
-            std::thread::Builder::new().name("storage".to_string()).spawn(move || shared.run(worker))
+        let thread = match on_thread {
+            Some(worker) => {
+                let shared = Arc::clone(&shared);
+                let spawned =
+                    std::thread::Builder::new().name("storage".to_string()).spawn(move || shared.run(worker));
+                Some(spawned.map_err(|error| Error::io("starting the storage thread", error))?)
+            }
+            None => None,
         };
-        let thread = on_thread
-            .map(spawn)
-            .transpose()
-            .map_err(|error| Error::io("starting the storage thread", error))?;
         Ok(Database { shared, thread, watchdog: Mutex::new(Watchdog::new(Duration::from_secs(1))) })
     }
 

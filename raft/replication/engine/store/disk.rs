@@ -404,13 +404,16 @@ fn set_aside(volume: &dyn Volume, config: &StoreConfig, keeps_snapshot: bool) ->
         .filter_map(|name| name.strip_prefix("state.damaged-")?.parse().ok())
         .collect();
     numbers.sort_unstable();
-    let path = |number: u64| config.dir.join(format!("state.damaged-{number}"));
     while numbers.len() >= DAMAGED_KEPT_MAX {
-        volume.remove_dir(&path(numbers.remove(0)))?;
+        volume.remove_dir(&damaged_dir(config, numbers.remove(0)))?;
     }
-    let aside = path(numbers.last().map_or(1, |last| last + 1));
+    let aside = damaged_dir(config, numbers.last().map_or(1, |last| last + 1));
     volume.rename(&config.rows_dir(), &aside)?;
     let others: &[&str] = if keeps_snapshot { &["layers"] } else { &["snapshots", "layers", "blocks"] };
     let mut existing = others.iter().filter(|name| volume.is_dir(&config.dir.join(name)));
     existing.try_for_each(|name| volume.rename(&config.dir.join(name), &aside.join(name)))
+}
+
+fn damaged_dir(config: &StoreConfig, number: u64) -> PathBuf {
+    config.dir.join(format!("state.damaged-{number}"))
 }

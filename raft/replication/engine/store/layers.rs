@@ -76,19 +76,25 @@ impl Layers {
     /// rely on the rows before the last one was read.
     pub(super) fn rows(&self, listed: &[Layer]) -> Result<Merged, Error> {
         let names = self.volume.list(&self.dir)?;
-        let open = |layer: &Layer| {
-            let name = file_name(layer.number);
-            if !names.contains(&name) {
-                return Err(damaged(layer, "its file is missing"));
-            }
-            let file = self.volume.open(&self.dir.join(name), Mode::Read)?;
-            if file.len().map_err(|error| Error::io("reading a layer", error))? != layer.bytes {
-                return Err(damaged(layer, "it does not have the length that was written"));
-            }
-            let mut reader = Reader::new(*layer, move |buffer, at| file.read_exact_at(buffer, at));
-            Ok((reader.next()?, reader))
-        };
-        Ok(Merged(listed.iter().rev().map(open).collect::<Result<_, _>>()?))
+        let mut readers = Vec::with_capacity(listed.len());
+        for layer in listed.iter().rev() {
+            let mut reader = self.reader(layer, &names)?;
+            readers.push((reader.next()?, reader));
+        }
+        Ok(Merged(readers))
+    }
+
+    /// Opens a layer, and checks its length. `names` are the files in the directory.
+    fn reader(&self, layer: &Layer, names: &[String]) -> Result<Reader, Error> {
+        let name = file_name(layer.number);
+        if !names.contains(&name) {
+            return Err(damaged(layer, "its file is missing"));
+        }
+        let file = self.volume.open(&self.dir.join(name), Mode::Read)?;
+        if file.len().map_err(|error| Error::io("reading a layer", error))? != layer.bytes {
+            return Err(damaged(layer, "it does not have the length that was written"));
+        }
+        Ok(Reader::new(*layer, move |buffer, at| file.read_exact_at(buffer, at)))
     }
 
     /// The size of one layer with the rows of these. Reads them all.

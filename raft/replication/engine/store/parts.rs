@@ -50,16 +50,17 @@ impl<'a> Part<'a> {
 
     /// Decodes and checks what [`Part::stored_key`] and [`Part::stored_value`] returned.
     pub(crate) fn read(key: &'a [u8], value: &'a [u8]) -> Result<Part<'a>, Error> {
-        let read = || {
-            let (len, rest) = key.get(4..)?.split_first_chunk::<2>()?;
-            let (key, part) = rest.split_at_checked(usize::from(u16::from_be_bytes(*len)))?;
-            let part = u16::from_be_bytes(part.try_into().ok()?);
-            let (crc, rest) = value.split_first_chunk::<4>()?;
-            let (parts, bytes) = rest.split_first_chunk::<2>()?;
-            let found = Part { key, part, parts: u16::from_be_bytes(*parts), bytes };
-            (u32::from_be_bytes(*crc) == found.checksum() && found.part < found.parts).then_some(found)
-        };
-        read().ok_or_else(|| damaged(key, "does not match its checksum"))
+        Part::decode(key, value).ok_or_else(|| damaged(key, "does not match its checksum"))
+    }
+
+    fn decode(key: &'a [u8], value: &'a [u8]) -> Option<Part<'a>> {
+        let (len, rest) = key.get(4..)?.split_first_chunk::<2>()?;
+        let (key, part) = rest.split_at_checked(usize::from(u16::from_be_bytes(*len)))?;
+        let part = u16::from_be_bytes(part.try_into().ok()?);
+        let (crc, rest) = value.split_first_chunk::<4>()?;
+        let (parts, bytes) = rest.split_first_chunk::<2>()?;
+        let found = Part { key, part, parts: u16::from_be_bytes(*parts), bytes };
+        (u32::from_be_bytes(*crc) == found.checksum() && found.part < found.parts).then_some(found)
     }
 }
 

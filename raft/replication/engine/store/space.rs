@@ -88,13 +88,13 @@ impl SpaceWatch {
         let mut failing = false;
         loop {
             let watch = std::sync::Arc::clone(&self);
-            let looked = tokio::task::spawn_blocking(move || watch.check()).await;
-            if let Ok(Err(error)) = &looked
+            let checked = tokio::task::spawn_blocking(move || watch.check()).await;
+            if let Ok(Err(error)) = &checked
                 && !failing
             {
                 tracing::warn!(error = error.chain(), "could not determine the free disk space");
             }
-            failing = !matches!(looked, Ok(Ok(_)));
+            failing = !matches!(checked, Ok(Ok(_)));
             crate::engine::wakeups::next(Self::EVERY).await;
         }
     }

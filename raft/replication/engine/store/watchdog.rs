@@ -21,7 +21,9 @@ impl Watchdog {
     /// `moved` is when the work last made progress, or `None` if there is no work.
     pub(super) fn stuck_for(&mut self, moved: Option<Instant>, now: Instant) -> Duration {
         self.stuck = match std::mem::replace(&mut self.seen, moved.map(|moved| (moved, now))) {
-            Some((before, looked)) if Some(before) == moved => self.stuck + (now - looked).min(self.interval),
+            Some((before, checked)) if Some(before) == moved => {
+                self.stuck + (now - checked).min(self.interval)
+            }
             _ => Duration::ZERO,
         };
         self.stuck

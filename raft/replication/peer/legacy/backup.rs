@@ -45,7 +45,6 @@ pub(in crate::peer) async fn receive(
 
 /// Stores the blocks, and returns the rows.
 fn read(source: impl Read, blocks: &Blocks) -> Result<(Vec<Row>, Applied), Error> {
-    let broken = |why| Error::Backup(backup::Error::Broken(why));
     let (mut reader, _, manifest) = Reader::begin_with_schema(source, SCHEMA)?;
     let manifest: Manifest =
         rscaler_codec::decode(FormatKind::Snapshot, SCHEMA, &manifest).map_err(backup::Error::from)?;
@@ -79,4 +78,8 @@ fn read(source: impl Read, blocks: &Blocks) -> Result<(Vec<Row>, Applied), Error
     }
     copy.finish()?;
     if infos.is_empty() { Ok((rows, manifest.applied)) } else { Err(broken("blocks are missing")) }
+}
+
+fn broken(why: &'static str) -> Error {
+    Error::Backup(backup::Error::Broken(why))
 }

@@ -70,16 +70,17 @@ fn damaged(why: impl std::fmt::Display) -> Error {
     ))
 }
 
+/// Opens a tree of the database in `dir`, after cleaning up an interrupted copy of that database.
+fn open_tree(dir: &Path, tree: &str) -> Result<Arc<dyn Tree>, store::Error> {
+    recover_dir(&System, dir)?;
+    System.database(dir, CACHE_BYTES)?.tree(tree)
+}
+
 impl Original {
     pub(super) fn open(dir: &Path) -> Result<Original, Error> {
         let wal = Wal::open(&WalConfig::new(dir.join("log")), Expected::Log, Fatal::new())?;
-        let tree = |database: &str, tree: &str| {
-            let dir = dir.join(database);
-            recover_dir(&System, &dir)?;
-            System.database(&dir, CACHE_BYTES)?.tree(tree)
-        };
-        let rows = tree("state", "rows")?;
-        let blocks = tree("blocks", "blocks")?;
+        let rows = open_tree(&dir.join("state"), "rows")?;
+        let blocks = open_tree(&dir.join("blocks"), "blocks")?;
         let (generation, parts, applied): (u32, u64, Applied) = match rows.get(RECORD_KEY)? {
             Some(record) => {
                 rscaler_codec::decode(FormatKind::Checkpoint, SCHEMA, &record).map_err(damaged)?

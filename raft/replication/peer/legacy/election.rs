@@ -65,6 +65,13 @@ struct Ballot {
     supports: Option<PeerId>,
 }
 
+impl Ballot {
+    /// Whether this ballot counts for a candidate. It does not if its own log is newer than the candidate's.
+    fn counts_for(&self, candidate: &Rank) -> bool {
+        self.supports == Some(candidate.peer) && self.rank.last <= candidate.last
+    }
+}
+
 /// Asks a peer for its ballot. A peer that has finished its conversion answers with a failure.
 #[derive(Serialize, Deserialize)]
 struct AskBallot {}
@@ -84,25 +91,23 @@ enum Step {
 /// What a peer does, given the ballots of the others that have answered. During a change of membership there are two sets of
 /// `voters`.
 fn next_step(own: &Ballot, others: &[Ballot], voters: &[BTreeSet<u64>]) -> Step {
-    let has_withdrawn = |peer| others.iter().any(|other| other.rank.peer == peer && other.supports.is_some());
-    if own.supports.is_some_and(|candidate| !has_withdrawn(candidate)) {
-        return Step::Wait;
+    if let Some(candidate) = own.supports {
+        let has_withdrawn =
+            others.iter().any(|other| other.rank.peer == candidate && other.supports.is_some());
+        if !has_withdrawn {
+            return Step::Wait;
+        }
     }
     let is_voter = |peer: PeerId| voters.iter().any(|set| set.contains(&peer.0));
     let candidates = others.iter().filter(|other| other.supports.is_none() && is_voter(other.rank.peer));
     if let Some(best) = candidates.map(|other| other.rank).max().filter(|best| *best > own.rank) {
         return Step::Support(best.peer);
     }
-    let is_supporter =
-        |other: &&Ballot| other.supports == Some(own.rank.peer) && other.rank.last <= own.rank.last;
-    let supporters: BTreeSet<u64> =
-        others.iter().filter(is_supporter).chain([own]).map(|supporter| supporter.rank.peer.0).collect();
-    let has_majority = |set: &BTreeSet<u64>| set.intersection(&supporters).count() * 2 > set.len();
-    if own.supports.is_none() && !voters.is_empty() && voters.iter().all(has_majority) {
-        Step::Win
-    } else {
-        Step::Wait
-    }
+    let supporters = others.iter().filter(|other| other.counts_for(&own.rank)).chain([own]);
+    let supporters: BTreeSet<u64> = supporters.map(|supporter| supporter.rank.peer.0).collect();
+    let has_majority =
+        !voters.is_empty() && voters.iter().all(|set| set.intersection(&supporters).count() * 2 > set.len());
+    if own.supports.is_none() && has_majority { Step::Win } else { Step::Wait }
 }
 
 /// Says what the election needs, given the ballots of all peers that run, and why the others gave none.
@@ -172,16 +177,16 @@ impl Election<'_> {
             stop.clone(),
         );
         let dialer = Dialer::new(tls, boot, tokio::runtime::Handle::current(), stop.clone());
-        let link = |(peer, addr): (&PeerId, &String)| {
-            (*peer, Link::new(Arc::clone(&dialer), *peer, addr, Lane::Bulk))
-        };
-        let links: Vec<(PeerId, Link)> = others.iter().map(link).collect();
+        let links: Vec<(PeerId, Link)> = others
+            .iter()
+            .map(|(peer, addr)| (*peer, Link::new(Arc::clone(&dialer), *peer, addr, Lane::Bulk)))
+            .collect();
         let mut removed = dialer.removed();
         let voting = async {
             let _stops_server = stop.drop_guard();
             tokio::select! {
                 won = self.vote(&own, &links, store) => won,
-                true = removed.wait_for(|by| !by.is_empty()).map(|told| told.is_ok()) => Err(Error::Conversion(
+                true = removed.wait_for(|by| !by.is_empty()).map(|seen| seen.is_ok()) => Err(Error::Conversion(
                     "this peer was removed from the control plane, and must not be started again".to_string(),
                 )),
             }
@@ -227,12 +232,11 @@ impl Election<'_> {
                 Step::Wait => {}
             }
             ballots.push(ballot);
-            let waiting = || waiting_for(&ballots, &silent);
             if began.elapsed() > ELECTION_TIMEOUT {
-                return Err(Error::Conversion(waiting()));
+                return Err(Error::Conversion(waiting_for(&ballots, &silent)));
             }
             if reported.elapsed() > REPORT_INTERVAL {
-                warn!("the conversion can't finish yet: {}", waiting());
+                warn!("the conversion can't finish yet: {}", waiting_for(&ballots, &silent));
                 reported = Instant::now();
             }
             tokio::time::sleep(ASK_INTERVAL).await;

@@ -199,17 +199,19 @@ impl From<old::Trigger> for Trigger {
             enabled,
             steps,
         } = trigger;
-        let step = |(action, target, on_failure)| Step {
-            action,
-            target,
-            on_failure,
-            options: StepOptions::default(),
-            inline: None,
-        };
         // The defaults of documents, so that applying the old document again changes nothing.
         let group_wait = Duration::from_secs(if per == Per::Node { 60 } else { 0 });
         let notify = Notify { group_wait, flapping: 6, ..Notify::default() };
-        let steps = steps.into_iter().map(step).collect();
+        let steps = steps
+            .into_iter()
+            .map(|(action, target, on_failure)| Step {
+                action,
+                target,
+                on_failure,
+                options: StepOptions::default(),
+                inline: None,
+            })
+            .collect();
         let conditions = Conditions { cluster, when: conditions, matching, aggregate, no_data };
         Trigger {
             hold,

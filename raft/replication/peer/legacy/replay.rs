@@ -25,9 +25,10 @@ use rscaler_decide::spread;
 use rscaler_decide::spread::Group;
 use rscaler_model::level;
 use rscaler_model::{
-    ActionKind, Actor, Arguments, Assignment, Capabilities, Credential, Elapsed, Kind, Name, PeerId,
-    RequestId, Spec, Target,
+    ActionKind, Actor, Arguments, Assignment, Capabilities, Credential, Elapsed, Kind, Name, OnFailure,
+    PeerId, RequestId, Spec, Target,
 };
+use rscaler_series::SeriesKey;
 use rscaler_state::State;
 
 const JOIN_TOKEN_TTL_MAX: Duration = Duration::from_secs(3600);
@@ -148,14 +149,7 @@ impl Replay {
                 Command::CloseSession { peer, epoch, draining }
             }
             old::Command::StartRun { scope, steps } => {
-                let step = |(what, target, on_failure)| {
-                    let what = match what {
-                        old::What::Named(name) => What::Named(name),
-                        old::What::Inline(action) => What::Inline(std::sync::Arc::new((*action).into())),
-                    };
-                    StartStep { what, target, on_failure, with: Arguments::new() }
-                };
-                Command::StartRun(StartRun { scope, steps: steps.into_iter().map(step).collect() })
+                Command::StartRun(StartRun { scope, steps: steps.into_iter().map(start_step).collect() })
             }
             old::Command::ExecuteTrigger { trigger, node } => {
                 return Ok(self.state.import_execution(actor.into(), trigger, node));
@@ -260,23 +254,36 @@ impl Replay {
         };
         // A batch could be twice as large as today. So its series are created first, and then its samples come in parts. They
         // count for no client, because clients had no quotas.
-        let take = |replay: &mut Replay, keys: &[_], rows: &[SampleRow]| {
-            let batch = SampleBatch { source: source.clone(), keys: keys.to_vec(), rows: rows.to_vec() };
-            match replay.apply_today(index, Actor::System, Command::Samples(batch)) {
-                Ok(Reply::Samples { full: Some(quota), .. }) => Err(unrepeatable(index, quota)),
-                _ => Ok(()),
-            }
+        for keys in keys.chunks(SampleBatch::ROWS_MAX) {
+            self.apply_samples(index, &source, keys, &[])?;
+        }
+        let rows: Vec<SampleRow> =
+            rows.into_iter().filter_map(|row| self.with_series_id(row, &keys)).collect();
+        rows.chunks(SampleBatch::ROWS_MAX).try_for_each(|rows| self.apply_samples(index, &source, &[], rows))
+    }
+
+    /// Applies a part of a batch. Fails if one of today's quotas refuses a series.
+    fn apply_samples(
+        &mut self,
+        index: u64,
+        source: &SampleSource,
+        keys: &[SeriesKey],
+        rows: &[SampleRow],
+    ) -> Result<(), Error> {
+        let batch = SampleBatch { source: source.clone(), keys: keys.to_vec(), rows: rows.to_vec() };
+        match self.apply_today(index, Actor::System, Command::Samples(batch)) {
+            Ok(Reply::Samples { full: Some(quota), .. }) => Err(unrepeatable(index, quota)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Makes a row refer to its series by id instead of by its position in `keys`. `None` if there is no such series.
+    fn with_series_id(&self, row: SampleRow, keys: &[SeriesKey]) -> Option<SampleRow> {
+        let id = match row.series {
+            RowSeries::Known(id) => id,
+            RowSeries::New(position) => self.state.series().id(keys.get(position as usize)?.parts())?,
         };
-        keys.chunks(SampleBatch::ROWS_MAX).try_for_each(|keys| take(self, keys, &[]))?;
-        let with_id = |row: SampleRow| {
-            let id = match row.series {
-                RowSeries::Known(id) => id,
-                RowSeries::New(position) => self.state.series().id(keys.get(position as usize)?.parts())?,
-            };
-            Some(SampleRow { series: RowSeries::Known(id), ..row })
-        };
-        let rows: Vec<SampleRow> = rows.into_iter().filter_map(with_id).collect();
-        rows.chunks(SampleBatch::ROWS_MAX).try_for_each(|rows| take(self, &[], rows))
+        Some(SampleRow { series: RowSeries::Known(id), ..row })
     }
 
     fn take_report(&mut self, index: u64, report: old::TaskReport) -> Result<(), Error> {
@@ -312,21 +319,13 @@ impl Replay {
     fn assign_nodes(&mut self) {
         let state = &self.state;
         let assignments = &mut self.ledger.assignments;
-        let able = |work: &str| {
-            let sessions = state.sessions().filter(|(_, session)| {
-                let can = |work| session.capabilities.takes(work);
-                !session.draining && can(Capabilities::SSH) && can(work)
-            });
-            Group { nodes: BTreeMap::new(), peers: sessions.map(|(peer, _)| peer).collect() }
-        };
-        let mut java = able(Capabilities::JMX);
-        let mut others = able(Capabilities::SSH);
-        let needs_java =
-            |jvm: &Name| state.jvm_profile(jvm).is_some_and(|profile| !profile.transport.needs().is_empty());
+        let mut java = group_for(state, Capabilities::JMX);
+        let mut others = group_for(state, Capabilities::SSH);
         for (name, object) in state.objects_of(Kind::Node) {
             let Spec::Node(node) = &object.spec else { continue };
             if node.ssh_profile.is_some() || !node.jvms.is_empty() {
-                let is_for_java = !java.peers.is_empty() && node.jvms.iter().any(needs_java);
+                let is_for_java =
+                    !java.peers.is_empty() && node.jvms.iter().any(|jvm| needs_java(state, jvm));
                 let group = if is_for_java { &mut java } else { &mut others };
                 group.nodes.insert(name.clone(), assignments.get(name).map(|assignment| assignment.peer));
             }
@@ -344,17 +343,39 @@ impl Replay {
     }
 }
 
+fn start_step((what, target, on_failure): (old::What, Target, OnFailure)) -> StartStep {
+    let what = match what {
+        old::What::Named(name) => What::Named(name),
+        old::What::Inline(action) => What::Inline(std::sync::Arc::new((*action).into())),
+    };
+    StartStep { what, target, on_failure, with: Arguments::new() }
+}
+
+/// A group without nodes, with the peers that are not draining and take both SSH and this `work`.
+fn group_for(state: &State, work: &str) -> Group {
+    let sessions = state.sessions().filter(|(_, session)| {
+        !session.draining && session.capabilities.takes(Capabilities::SSH) && session.capabilities.takes(work)
+    });
+    Group { nodes: BTreeMap::new(), peers: sessions.map(|(peer, _)| peer).collect() }
+}
+
+fn needs_java(state: &State, jvm: &Name) -> bool {
+    state.jvm_profile(jvm).is_some_and(|profile| !profile.transport.needs().is_empty())
+}
+
+/// Whether `text` has 1 to `length_max` bytes, each of which is an ASCII letter, a digit or one of `others`.
+fn is_word(text: &str, length_max: usize, others: &[u8]) -> bool {
+    (1..=length_max).contains(&text.len())
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || others.contains(&byte))
+}
+
 /// Whether the first release accepted what today's validation finds wrong with an object.
 fn breaks_only_newer_rule(spec: &Spec, error: &FieldError) -> bool {
-    let is_of = |text: &str, length: usize, others: &[u8]| {
-        (1..=length).contains(&text.len())
-            && text.bytes().all(|b| b.is_ascii_alphanumeric() || others.contains(&b))
-    };
     match (spec, error.pointer.as_str()) {
-        (Spec::Node(node), "/hostname") => is_of(&node.hostname, 255, b".-_:%[]"),
+        (Spec::Node(node), "/hostname") => is_word(&node.hostname, 255, b".-_:%[]"),
         (Spec::Action(action), "/env") => matches!(&action.kind, ActionKind::Command(command)
             if command.env.len() <= 256
-                && command.env.keys().all(|name| is_of(name, 128, b"_") && !name.starts_with(|c: char| c.is_ascii_digit()))),
+                && command.env.keys().all(|name| is_word(name, 128, b"_") && !name.starts_with(|c: char| c.is_ascii_digit()))),
         (Spec::Trigger(trigger), pointer) => {
             let mut steps = trigger.steps.iter().enumerate();
             steps.any(|(at, step)| step.target == Target::Node && pointer == format!("/steps/{at}/target"))

@@ -138,11 +138,13 @@ fn convert_objects(all: Vec<(Vec<u8>, old::Object)>, converter: &mut Converter) 
         let meta = Meta { version, uid, created, updated, labels, description, put_by: None };
         objects.push((key, Object { meta, spec }));
     }
-    let relabelled = |(key, mut object): (Vec<u8>, Object)| {
+    // Labels are converted only now, because they may refer to any of the tokens.
+    let mut rows = Vec::with_capacity(objects.len());
+    for (key, mut object) in objects {
         converter.relabel(&mut object.meta.labels);
-        row(b'O', &key, &object)
-    };
-    Ok(objects.into_iter().map(relabelled).collect())
+        rows.push(row(b'O', &key, &object));
+    }
+    Ok(rows)
 }
 
 /// Keys were recorded for each node. Today they are recorded once for a host, which may be several nodes.

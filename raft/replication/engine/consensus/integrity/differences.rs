@@ -63,8 +63,9 @@ impl RaftEngine {
         index: u64,
         deadline: Instant,
     ) -> Result<String, CallError> {
-        let unreachable = || CallError::Unreachable("its address is not known".into());
-        let link = self.link(other, Lane::Bulk).ok_or_else(unreachable)?;
+        let link = self
+            .link(other, Lane::Bulk)
+            .ok_or_else(|| CallError::Unreachable("its address is not known".into()))?;
         let mut theirs = Hashes::new();
         loop {
             let after = theirs.last_key_value().map(|(key, _)| key.clone()).unwrap_or_default();
@@ -97,17 +98,9 @@ impl RaftEngine {
             differing.len(),
         );
         for (at, key) in shown.iter().enumerate() {
-            let side = |hashes: &Hashes, values: &[Option<Vec<u8>>]| match (
-                hashes.contains_key(key),
-                values.get(at),
-            ) {
-                (false, _) => "no such row".to_string(),
-                (true, Some(Some(value))) => value.escape_ascii().to_string(),
-                (true, _) => "not a stored row, or deleted since then".to_string(),
-            };
             let _ = writeln!(text, "{}", key.escape_ascii());
-            let _ = writeln!(text, "  here:  {}", side(ours, &values_here));
-            let _ = writeln!(text, "  there: {}", side(&theirs, &values));
+            let _ = writeln!(text, "  here:  {}", describe_row(ours, key, values_here.get(at)));
+            let _ = writeln!(text, "  there: {}", describe_row(&theirs, key, values.get(at)));
         }
         Ok(text)
     }
@@ -128,15 +121,23 @@ impl RaftEngine {
     }
 
     fn row_values(&self, keys: &[Vec<u8>]) -> Rows {
-        let values = self.replica.read(|state| {
-            let value = |key: &Vec<u8>| {
-                let mut value = state.row(key)?;
-                value.truncate(VALUE_BYTES_MAX);
-                Some(value)
-            };
-            keys.iter().map(value).collect()
-        });
+        let values =
+            self.replica.read(|state| keys.iter().map(|key| state.row(key).map(truncated)).collect());
         Rows::Values { applied: self.replica.applied(), values }
+    }
+}
+
+fn truncated(mut value: Vec<u8>) -> Vec<u8> {
+    value.truncate(VALUE_BYTES_MAX);
+    value
+}
+
+/// The text for a row on one of the two peers. `value` is what that peer returned for the key.
+fn describe_row(hashes: &Hashes, key: &[u8], value: Option<&Option<Vec<u8>>>) -> String {
+    match (hashes.contains_key(key), value) {
+        (false, _) => "no such row".to_string(),
+        (true, Some(Some(value))) => value.escape_ascii().to_string(),
+        (true, _) => "not a stored row, or deleted since then".to_string(),
     }
 }
 

@@ -8,8 +8,8 @@ use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
 use crate::engine::consensus::engine::RaftEngine;
-use crate::engine::network::client::Lane;
-use crate::engine::store::BlockKey;
+use crate::engine::network::client::{CallError, Lane};
+use crate::engine::store::{self, BlockKey};
 use rscaler_model::PeerId;
 use rscaler_series::BlockId;
 
@@ -18,6 +18,19 @@ const CHECK_EVERY: Duration = Duration::from_secs(600);
 /// How often, and how many times, Raft is asked for a snapshot. It ignores that while a checkpoint is written.
 const ASK_EVERY: Duration = Duration::from_secs(1);
 const ASKED_MAX: u32 = 60;
+
+/// Why a damaged block could not be replaced. If several peers were asked, it is the reason of the last one.
+#[derive(Debug, thiserror::Error)]
+enum RepairError {
+    #[error("there are no other peers")]
+    NoOtherPeers,
+    #[error("peer {peer}: {error}")]
+    Fetch { peer: PeerId, error: CallError },
+    #[error("peer {0} has a different block with this id")]
+    DifferentBlock(PeerId),
+    #[error("{}", .0.chain())]
+    Store(store::Error),
+}
 
 /// Replaces each damaged block that is found, and the others in its segment, since damage seldom ends at a block. Runs until it
 /// is dropped.
@@ -42,11 +55,12 @@ pub(crate) async fn run(consensus: Arc<RaftEngine>) {
                 has_given_up = true;
                 continue;
             }
-            match mend(&consensus, key).await {
+            match repair(&consensus, key).await {
                 Ok(from) => {
                     info!(block = ?key, %from, "replaced a damaged block of samples")
                 }
-                Err(reason) => {
+                Err(error) => {
+                    let reason = error.to_string();
                     warn!(block = ?key, reason, "a block of samples is damaged, and no other peer could replace it")
                 }
             }
@@ -59,23 +73,23 @@ pub(crate) async fn run(consensus: Arc<RaftEngine>) {
 
 /// Asks one peer after the other. Peers seal and merge blocks at different times, so some of them may not have this
 /// block.
-async fn mend(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, String> {
+async fn repair(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, RepairError> {
     let mut others = consensus.member_ids();
     others.remove(&consensus.local);
-    let mut reason = "there are no other peers".to_string();
+    let mut reason = RepairError::NoOtherPeers;
     for other in others {
         let Some(link) = consensus.link(other, Lane::Bulk) else { continue };
         let bytes = match consensus.snapshots.fetch_block(&link, key).await {
             Ok(bytes) => bytes,
             Err(error) => {
-                reason = format!("peer {other}: {error}");
+                reason = RepairError::Fetch { peer: other, error };
                 continue;
             }
         };
         match consensus.snapshots.blocks().mend(key, bytes).await {
             Ok(true) => return Ok(other),
-            Ok(false) => reason = format!("peer {other} has a different block with this id"),
-            Err(error) => return Err(error.chain()),
+            Ok(false) => reason = RepairError::DifferentBlock(other),
+            Err(error) => return Err(RepairError::Store(error)),
         }
     }
     Err(reason)
@@ -84,9 +98,11 @@ async fn mend(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, String> {
 /// Nothing can bring this block back. If it stayed, it would fail every backup and every query that touches it, and no peer
 /// could join, until its retention ends.
 async fn give_up(consensus: &RaftEngine, key: BlockKey) {
-    // One that was merged or has expired is deleted anyway, and nothing is lost with it.
-    let is_in_use = |id: &BlockId| consensus.replica.read(|state| state.series().is_in_use(id));
-    let Some(id) = BlockId::from_key(&key.0).ok().filter(is_in_use) else { return };
+    let Ok(id) = BlockId::from_key(&key.0) else { return };
+    // A block that was merged or has expired is deleted anyway, and no samples are lost with it.
+    if !consensus.replica.read(|state| state.series().is_in_use(&id)) {
+        return;
+    }
     // The storage comes first: once the state has forgotten a block, another one with its id may be made.
     if matches!(consensus.snapshots.blocks().give_up(key).await, Ok(true)) {
         consensus.replica.with_state_mut(|state| state.series_mut().forget(&id));

@@ -122,20 +122,15 @@ impl Connection {
         body: Vec<u8>,
         deadline: Instant,
     ) -> Result<(u64, oneshot::Receiver<Answer>), CallError> {
-        let full = |_| CallError::Unreachable("the connection's queue is full".into());
-        let ended = || {
-            let reason = self.waiting.lock().ended.clone();
-            CallError::Unreachable(reason.unwrap_or_else(|| "the connection has ended".into()))
-        };
         let units = u32::try_from(body.len() / BYTES_UNIT + 1).unwrap_or(u32::MAX).min(QUEUE_UNITS_MAX);
         let room = tokio::time::timeout_at(deadline, Arc::clone(&self.room).acquire_many_owned(units))
             .await
-            .map_err(full)?
-            .map_err(|_| ended())?;
+            .map_err(|_| queue_full())?
+            .map_err(|_| self.ended_error())?;
         let slot = tokio::time::timeout_at(deadline, self.queue.reserve())
             .await
-            .map_err(full)?
-            .map_err(|_| ended())?;
+            .map_err(|_| queue_full())?
+            .map_err(|_| self.ended_error())?;
         let req = self.next.fetch_add(1, Ordering::Relaxed);
         let (answer, answered) = oneshot::channel();
         {
@@ -148,6 +143,11 @@ impl Connection {
         }
         slot.send((Frame::request(req, kind, group, body), room));
         Ok((req, answered))
+    }
+
+    fn ended_error(&self) -> CallError {
+        let reason = self.waiting.lock().ended.clone();
+        CallError::Unreachable(reason.unwrap_or_else(|| "the connection has ended".into()))
     }
 
     /// The caller no longer waits for this answer.
@@ -202,6 +202,10 @@ impl Connection {
         let req = self.next.fetch_add(1, Ordering::Relaxed);
         let _ = self.queue.try_send((Frame::request(req, Kind::Ping, GROUP, body), room));
     }
+}
+
+fn queue_full() -> CallError {
+    CallError::Unreachable("the connection's queue is full".into())
 }
 
 async fn write(

@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, BufWriter, ReadHalf, Write
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
 
-use super::Limits;
+use super::{ConnectionError, Limits};
 use crate::engine::network::frame;
 use crate::engine::network::frame::{Bounds, FRAME_BYTES_MAX, Frame, GROUP, Kind};
 use crate::engine::network::message;
@@ -121,13 +121,25 @@ pub async fn serve(
     limits: Limits,
     service: &Arc<dyn Service>,
 ) -> Result<(), String> {
+    serve_peer(stream, from, may_ask, refused, limits, service).await.map_err(|error| error.to_string())
+}
+
+/// Like [`serve`], with the reason as a [`ConnectionError`].
+pub(super) async fn serve_peer(
+    stream: impl AsyncRead + AsyncWrite,
+    from: PeerId,
+    may_ask: impl Fn(Kind) -> bool,
+    refused: impl Future<Output = ()>,
+    limits: Limits,
+    service: &Arc<dyn Service>,
+) -> Result<(), ConnectionError> {
     let (input, output) = tokio::io::split(stream);
     let (answers, queued) = mpsc::channel(ANSWERS_QUEUED_MAX);
     // Requests in progress are cancelled with their connection, because their answers could not be sent.
     let under_way = Requests::default();
     tokio::select! {
         biased;
-        () = refused => Err(format!("peer {from} is no longer trusted, or has to greet again")),
+        () = refused => Err(ConnectionError::NoLongerTrusted(from)),
         ended = read_requests(input, from, may_ask, limits, service, answers, &under_way) => ended,
         ended = write_answers(output, queued, limits.stall_max) => ended,
     }
@@ -141,16 +153,15 @@ async fn read_requests(
     service: &Arc<dyn Service>,
     answers: mpsc::Sender<Frame>,
     under_way: &Requests,
-) -> Result<(), String> {
+) -> Result<(), ConnectionError> {
     let bounds =
         Bounds { bytes_max: FRAME_BYTES_MAX, idle_max: limits.idle_max, stall_max: limits.stall_max };
     let (appends, appends_queued) = mpsc::channel(APPENDS_QUEUED_MAX);
     let mut appends_queued = Some(appends_queued);
     loop {
-        let frame = frame::read(&mut input, bounds).await.map_err(|error| error.to_string())?;
-        let Some(frame) = frame else { return Ok(()) };
+        let Some(frame) = frame::read(&mut input, bounds).await? else { return Ok(()) };
         if frame.is_answer {
-            return Err("it sent an answer instead of a request".to_string());
+            return Err(ConnectionError::UnexpectedAnswer);
         }
         let req = frame.req;
         let incoming = match admit(frame, from, &may_ask, &answers, under_way) {
@@ -166,7 +177,7 @@ async fn read_requests(
                 under_way.spawn(Arc::clone(service).serve_appends(queued));
             }
             if appends.send(incoming).await.is_err() {
-                return Err("log entries are no longer accepted".to_string());
+                return Err(ConnectionError::AppendsClosed);
             }
         } else {
             under_way.spawn(Arc::clone(service).serve(incoming));
@@ -249,7 +260,7 @@ async fn write_answers(
     output: WriteHalf<impl AsyncRead + AsyncWrite>,
     mut queued: mpsc::Receiver<Frame>,
     stall_max: Duration,
-) -> Result<(), String> {
+) -> Result<(), ConnectionError> {
     let mut output = BufWriter::with_capacity(64 << 10, output);
     while let Some(frame) = queued.recv().await {
         let written = async {
@@ -261,8 +272,8 @@ async fn write_answers(
             output.flush().await.map_err(frame::Error::from)
         };
         match tokio::time::timeout(stall_max, written).await {
-            Ok(written) => written.map_err(|error| error.to_string())?,
-            Err(_) => return Err(format!("it has read no answers for {stall_max:?}")),
+            Ok(written) => written?,
+            Err(_) => return Err(ConnectionError::Stalled(stall_max)),
         }
     }
     Ok(())

@@ -32,10 +32,13 @@ impl Catalog {
 
     /// The descriptions of all blocks, sorted by id.
     pub(in crate::engine::store) fn infos(&self) -> impl Iterator<Item = BlockInfo> + '_ {
-        let after = |key| -> Vec<BlockInfo> {
-            self.0.read().slots.after(key).take(INFOS_AT_ONCE).map(|slot| slot.info).collect()
-        };
-        std::iter::successors(Some(after(None)), move |some| Some(after(Some(some.last()?.key)))).flatten()
+        let first = self.infos_after(None);
+        std::iter::successors(Some(first), |some| Some(self.infos_after(Some(some.last()?.key)))).flatten()
+    }
+
+    /// The next [`INFOS_AT_ONCE`] descriptions after a key, or the first ones.
+    fn infos_after(&self, key: Option<BlockKey>) -> Vec<BlockInfo> {
+        self.0.read().slots.after(key).take(INFOS_AT_ONCE).map(|slot| slot.info).collect()
     }
 
     pub(in crate::engine::store) fn heap_bytes(&self) -> usize {

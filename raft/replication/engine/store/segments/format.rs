@@ -87,15 +87,12 @@ impl Index {
     /// The frame up to its blocks.
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut last = [0; 7];
-        let entry = |info: &BlockInfo| -> Entry {
+        let mut entries: Vec<Entry> = Vec::with_capacity(self.added.len());
+        for info in &self.added {
             let before = std::mem::replace(&mut last, numbers(info));
-            (
-                std::array::from_fn(|at| last[at].wrapping_sub(before[at])),
-                info.digest.to_be_bytes(),
-                info.crc.to_be_bytes(),
-            )
-        };
-        let entries: Vec<Entry> = self.added.iter().map(entry).collect();
+            let differences = std::array::from_fn(|at| last[at].wrapping_sub(before[at]));
+            entries.push((differences, info.digest.to_be_bytes(), info.crc.to_be_bytes()));
+        }
         let index = rscaler_codec::encode_plain(&(entries, &self.deleted));
         let blocks: u32 = self.added.iter().map(|info| info.bytes).sum();
         let lengths = [(index.len() as u32).to_be_bytes(), blocks.to_be_bytes()].concat();
@@ -109,11 +106,11 @@ impl Index {
         let (entries, deleted): (Vec<Entry>, Vec<u32>) =
             is_whole.then(|| rscaler_codec::decode_plain(index).ok())??;
         let mut last = [0_i64; 7];
-        let add = |(differences, digest, crc): Entry| {
+        let mut added = Vec::with_capacity(entries.len());
+        for (differences, digest, crc) in entries {
             last = std::array::from_fn(|at| last[at].wrapping_add(differences[at]));
-            info(last, digest, crc)
-        };
-        let added: Vec<BlockInfo> = entries.into_iter().map(add).collect();
+            added.push(info(last, digest, crc));
+        }
         let fits = added.iter().all(|info| (1..=NewBlock::BYTES_MAX).contains(&(info.bytes as usize)))
             && added.iter().map(|info| u64::from(info.bytes)).sum::<u64>() == u64::from(lengths(head).1);
         fits.then_some(Index { added, deleted })

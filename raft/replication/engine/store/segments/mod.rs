@@ -67,6 +67,11 @@ impl Segment {
         Segment { file, length: 0, live_bytes: 0, dead_bytes: 0, deleted: Vec::new(), is_synced: true }
     }
 
+    /// The share of its blocks' bytes that are garbage, in 1024ths.
+    fn garbage_share(&self) -> u64 {
+        self.dead_bytes * 1024 / (self.dead_bytes + self.live_bytes).max(1)
+    }
+
     fn append(&mut self, frame: &[u8]) -> Result<(), Error> {
         self.file
             .write_all_at(frame, self.length.into())
@@ -121,9 +126,6 @@ impl Segments {
     fn load(&mut self, number: u32, length: u32) -> Result<Slots, Error> {
         let mut segment = Segment::new(self.volume.open(&self.dir.join(file_name(number)), Mode::Update)?);
         let failed = |error| Error::io("reading a segment", error);
-        let damaged = |at: u32| {
-            Error::corrupt(format!("segment {number}"), format!("its frame at byte {at} is not whole"))
-        };
         let end = u64::from(length).min(segment.file.len().map_err(failed)?);
         let mut blocks = BTreeMap::new();
         while segment.length < length {
@@ -131,16 +133,16 @@ impl Segments {
             let mut head = [0; HEAD_BYTES];
             let index_at = u64::from(at) + HEAD_BYTES as u64;
             if index_at > end {
-                return Err(damaged(at));
+                return Err(damaged_frame(number, at));
             }
             segment.file.read_exact_at(&mut head, at.into()).map_err(failed)?;
             let (index_bytes, block_bytes) = format::lengths(&head);
             if index_at + u64::from(index_bytes) + u64::from(block_bytes) > end {
-                return Err(damaged(at));
+                return Err(damaged_frame(number, at));
             }
             let mut index = vec![0; index_bytes as usize];
             segment.file.read_exact_at(&mut index, index_at).map_err(failed)?;
-            let index = Index::decode(&head, &index).ok_or_else(|| damaged(at))?;
+            let index = Index::decode(&head, &index).ok_or_else(|| damaged_frame(number, at))?;
             segment.length += HEAD_BYTES as u32 + index_bytes;
             for info in index.added {
                 self.growing.insert(info.key.0[0], number);
@@ -206,10 +208,10 @@ impl Segments {
     fn write(&mut self) -> Result<(), Error> {
         let unwritten: Vec<(BlockInfo, Arc<[u8]>)> = {
             let entries = self.catalog.0.read();
-            let described = |(key, bytes): (&BlockKey, &Arc<[u8]>)| {
-                Some((entries.slots.get(key)?.info, Arc::clone(bytes)))
-            };
-            entries.unwritten.iter().filter_map(described).collect()
+            let blocks = entries.unwritten.iter();
+            blocks
+                .filter_map(|(key, bytes)| Some((entries.slots.get(key)?.info, Arc::clone(bytes))))
+                .collect()
         };
         for blocks in unwritten.chunk_by(|(one, _), (other, _)| one.key.0[0] == other.key.0[0]) {
             let number = self.growing_for(blocks[0].0.key.0[0])?;
@@ -232,9 +234,9 @@ impl Segments {
     }
 
     fn growing_for(&mut self, kind: u8) -> Result<u32, Error> {
-        let has_room =
-            |number: &&u32| self.segments.get(*number).is_some_and(|segment| segment.length < SEGMENT_BYTES);
-        if let Some(number) = self.growing.get(&kind).filter(has_room) {
+        if let Some(number) = self.growing.get(&kind)
+            && self.segments.get(number).is_some_and(|segment| segment.length < SEGMENT_BYTES)
+        {
             return Ok(*number);
         }
         self.last_number += 1;
@@ -283,22 +285,27 @@ impl Segments {
         moved: impl Fn(),
     ) -> Result<(), Error> {
         loop {
-            let sum = |bytes: fn(&Segment) -> u64| self.segments.values().map(bytes).sum::<u64>();
-            let share = |(_, segment): &(&u32, &Segment)| {
-                segment.dead_bytes * 1024 / (segment.dead_bytes + segment.live_bytes).max(1)
-            };
-            let worst = self.segments.iter().filter(|(_, segment)| segment.dead_bytes > 0).max_by_key(share);
-            let is_due = sum(|segment| segment.dead_bytes) > garbage_max(sum(|segment| segment.live_bytes));
-            if !is_due {
+            let dead_bytes: u64 = self.segments.values().map(|segment| segment.dead_bytes).sum();
+            let live_bytes: u64 = self.segments.values().map(|segment| segment.live_bytes).sum();
+            if dead_bytes <= garbage_max(live_bytes) {
                 return Ok(());
             }
+            let with_garbage = self.segments.iter().filter(|(_, segment)| segment.dead_bytes > 0);
+            let worst = with_garbage.max_by_key(|(_, segment)| segment.garbage_share());
             let Some((&number, worst)) = worst else { return Ok(()) };
             if self.volume.free_bytes(&self.dir)? < 2 * worst.live_bytes {
                 return Ok(());
             }
             self.growing.retain(|_, growing| *growing != number);
-            let is_there = |slot: Slot| (slot.segment == number).then_some(slot.info.key);
-            let keys: Vec<BlockKey> = self.catalog.0.read().slots.after(None).filter_map(is_there).collect();
+            let keys: Vec<BlockKey> = self
+                .catalog
+                .0
+                .read()
+                .slots
+                .after(None)
+                .filter(|slot| slot.segment == number)
+                .map(|slot| slot.info.key)
+                .collect();
             for key in keys {
                 moved();
                 // A damaged block keeps its checksum, so that it is still noticed, and fetched from another peer.
@@ -309,6 +316,10 @@ impl Segments {
             self.sync()?;
         }
     }
+}
+
+fn damaged_frame(segment: u32, at: u32) -> Error {
+    Error::corrupt(format!("segment {segment}"), format!("its frame at byte {at} is not whole"))
 }
 
 fn file_name(number: u32) -> String {

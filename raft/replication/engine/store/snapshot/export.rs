@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::manifest::{SectionKind, read_infos};
-use super::{Section, SnapshotHandle};
+use super::{Section, SnapshotHandle, missing_block};
 use crate::engine::store::{BlockKey, Error};
 
 /// A part of a snapshot.
@@ -45,9 +45,7 @@ impl SnapshotHandle {
                 Err(error) => (Vec::new(), Some(Err(error))),
             };
             let parts = infos.into_iter().map(move |info| {
-                let bytes = blocks.read_block(&info.key)?.ok_or_else(|| {
-                    Error::corrupt("a snapshot", format!("block {:?} is missing", info.key))
-                })?;
+                let bytes = blocks.read_block(&info.key)?.ok_or_else(|| missing_block(&info.key))?;
                 // A restore would refuse the whole backup for it.
                 if crc32fast::hash(&bytes) != info.crc {
                     return Err(Error::Refused(format!(

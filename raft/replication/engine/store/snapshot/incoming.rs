@@ -190,6 +190,10 @@ fn failed(error: std::io::Error) -> Error {
     Error::io("receiving a snapshot", error)
 }
 
+fn refused_section(offset: u64, why: &str) -> Error {
+    Error::Refused(format!("the snapshot's section at {offset} {why}"))
+}
+
 impl Inner {
     fn begin(
         manifest: Arc<Manifest>,
@@ -290,13 +294,12 @@ impl Inner {
     }
 
     fn accept_rows(&mut self, offset: u64, bytes: &[u8]) -> Result<(), Error> {
-        let refuse = |why: &str| Err(Error::Refused(format!("the snapshot's section at {offset} {why}")));
         let Ok(at) = self.offsets.binary_search_by_key(&offset, |(offset, _)| *offset) else {
-            return refuse("does not exist");
+            return Err(refused_section(offset, "does not exist"));
         };
         let (_, section) = self.offsets[at];
         if bytes.len() != section.len as usize || crc32fast::hash(bytes) != section.crc {
-            return refuse("came damaged");
+            return Err(refused_section(offset, "came damaged"));
         }
         self.file.write_all_at(bytes, offset).map_err(failed)?;
         self.have[at] = true;

@@ -2,7 +2,7 @@
 //! state or the complete new state is in effect. All steps run on the storage thread.
 
 use super::manifest::{SectionKind, read_infos, read_parts};
-use super::{Manifest, SnapshotHandle, Snapshots, Source, Stored};
+use super::{Manifest, SnapshotHandle, Snapshots, Source, Stored, missing_block};
 use crate::engine::store::Error;
 use crate::engine::store::block_format::{BlockInfo, NewBlock};
 use crate::engine::store::blocks;
@@ -59,8 +59,7 @@ fn put_if_lacking(worker: &mut Worker, handle: &SnapshotHandle, info: &BlockInfo
         worker.deletions.cancel(&info.key);
         return Ok(());
     }
-    let lacking = || Error::corrupt("a snapshot", format!("block {:?} is missing", info.key));
-    let bytes = handle.read_block(&info.key)?.ok_or_else(lacking)?;
+    let bytes = handle.read_block(&info.key)?.ok_or_else(|| missing_block(&info.key))?;
     if crc32fast::hash(&bytes) != info.crc {
         // A transfer that broke off has replaced it by another peer's, or a merge during the transfer by this peer's. That one keeps
         // its own description.
@@ -85,11 +84,7 @@ pub(in crate::engine::store) fn load<T>(
         let info = info?;
         worker.pulse();
         // Use the description that is stored here: the other peer may have encoded the block differently.
-        worker
-            .blocks
-            .catalog()
-            .info(&info.key)
-            .ok_or_else(|| Error::corrupt("a snapshot", format!("block {:?} is missing", info.key)))
+        worker.blocks.catalog().info(&info.key).ok_or_else(|| missing_block(&info.key))
     });
     read(&mut worker.rows.iter_generation(generation)?, &mut listed)
 }

@@ -85,9 +85,11 @@ impl Manifest {
     /// [`rscaler_codec::Error`].
     pub fn decode(bytes: &[u8]) -> Result<Manifest, rscaler_codec::Error> {
         let manifest: Manifest = rscaler_codec::decode(FormatKind::Snapshot, Self::SCHEMA, bytes)?;
-        let sound = |section: &Section| (1..=Section::BYTES_MAX).contains(&(section.len as usize));
-        if !manifest.sections.iter().all(sound) || !manifest.sections.is_sorted_by_key(|section| section.kind)
-        {
+        let have_valid_lengths = manifest
+            .sections
+            .iter()
+            .all(|section| (1..=Section::BYTES_MAX).contains(&(section.len as usize)));
+        if !have_valid_lengths || !manifest.sections.is_sorted_by_key(|section| section.kind) {
             return Err(rscaler_codec::Error::Corrupt {
                 what: "a snapshot's manifest".to_string(),
                 detail: "its sections are not possible".to_string(),
@@ -123,23 +125,27 @@ pub(super) fn put_part(section: &mut Vec<u8>, part: Part<'_>) -> Result<(), Erro
 /// # Errors
 /// [`Error::Corrupt`].
 pub(crate) fn read_parts(section: &[u8]) -> Result<Vec<Part<'_>>, Error> {
-    let damaged = || Error::corrupt("a snapshot's section", "its rows do not decode");
     let mut out = Vec::new();
     let mut rest = section;
     while !rest.is_empty() {
-        let (head, tail) = rest.split_first_chunk::<10>().ok_or_else(damaged)?;
-        let word = |at: usize| u16::from_be_bytes([head[at], head[at + 1]]);
+        let (head, tail) = rest.split_first_chunk::<10>().ok_or_else(damaged_rows)?;
+        let key_len = u16::from_be_bytes([head[0], head[1]]);
+        let part = u16::from_be_bytes([head[2], head[3]]);
+        let parts = u16::from_be_bytes([head[4], head[5]]);
         let len = u32::from_be_bytes([head[6], head[7], head[8], head[9]]) as usize;
-        let (key, tail) = tail.split_at_checked(usize::from(word(0))).ok_or_else(damaged)?;
-        let (bytes, tail) = tail.split_at_checked(len).ok_or_else(damaged)?;
-        let part = Part { key, part: word(2), parts: word(4), bytes };
-        if part.part >= part.parts || len > PART_BYTES_MAX {
-            return Err(damaged());
+        let (key, tail) = tail.split_at_checked(usize::from(key_len)).ok_or_else(damaged_rows)?;
+        let (bytes, tail) = tail.split_at_checked(len).ok_or_else(damaged_rows)?;
+        if part >= parts || len > PART_BYTES_MAX {
+            return Err(damaged_rows());
         }
-        out.push(part);
+        out.push(Part { key, part, parts, bytes });
         rest = tail;
     }
     Ok(out)
+}
+
+fn damaged_rows() -> Error {
+    Error::corrupt("a snapshot's section", "its rows do not decode")
 }
 
 /// The blocks in a section.

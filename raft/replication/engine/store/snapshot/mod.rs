@@ -137,6 +137,10 @@ impl std::fmt::Debug for SnapshotHandle {
     }
 }
 
+fn missing_block(key: &BlockKey) -> Error {
+    Error::corrupt("a snapshot", format!("block {key:?} is missing"))
+}
+
 impl Snapshots {
     /// Opens the newest complete snapshot whose id is in `usable`: the log must continue from it, and it must not be
     /// newer than the checkpoint. Deletes all other files.

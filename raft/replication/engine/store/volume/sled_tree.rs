@@ -35,6 +35,15 @@ enum Change {
     Remove(#[serde(with = "rscaler_codec::bytes")] Vec<u8>),
 }
 
+impl Change {
+    fn of((key, value): &(Bytes, Option<Bytes>)) -> Change {
+        match value {
+            Some(value) => Change::Insert(key.to_vec(), value.to_vec()),
+            None => Change::Remove(key.to_vec()),
+        }
+    }
+}
+
 impl SledTree {
     /// Opens or creates the tree, and completes a batch that a crash has interrupted. `database` syncs `db`.
     pub(super) fn open(
@@ -58,13 +67,9 @@ impl SledTree {
     fn write_journal(&self, mut batch: Batch) -> Result<(), Error> {
         batch.changes.insert(0, (UNFINISHED.into(), Some(Bytes::default())));
         batch.remove(UNFINISHED);
-        let change = |(key, value): &(Bytes, Option<Bytes>)| match value {
-            Some(value) => Change::Insert(key.to_vec(), value.to_vec()),
-            None => Change::Remove(key.to_vec()),
-        };
         let mut parts = Batch::default();
         for (group, changes) in (0u32..).zip(batch.changes.chunks(GROUP)) {
-            let bytes = rscaler_codec::encode_plain(&changes.iter().map(change).collect::<Vec<_>>());
+            let bytes = rscaler_codec::encode_plain(&changes.iter().map(Change::of).collect::<Vec<_>>());
             for (part, bytes) in (0u32..).zip(bytes.chunks(PART_BYTES)) {
                 parts.insert([group.to_be_bytes(), part.to_be_bytes()].concat(), bytes);
             }

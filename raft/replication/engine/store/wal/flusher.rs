@@ -161,25 +161,29 @@ impl Flushed {
     }
 
     fn complete(&mut self, result: &io::Result<()>) {
-        let copy = || match result {
-            Ok(()) => Ok(()),
-            Err(error) => Err(io::Error::new(error.kind(), error.to_string())),
-        };
         let scheduler = self.scheduler.take();
         // Report a failure before the waiting callers are informed.
         if let (Err(error), Some(scheduler)) = (result, &scheduler) {
             scheduler.fatal.report_io("syncing the log", error);
         }
         for done in self.waiting.drain(..) {
-            done(copy());
+            done(copy_of(result));
         }
         if let Some(scheduler) = scheduler {
             scheduler.over(self.bytes, result.is_err());
         }
         if let Some(done) = self.done.take() {
             // The caller may have stopped waiting.
-            let _ = done.try_send(copy());
+            let _ = done.try_send(copy_of(result));
         }
+    }
+}
+
+/// Copies the kind and the text of an error, since `io::Error` can't be cloned.
+fn copy_of(result: &io::Result<()>) -> io::Result<()> {
+    match result {
+        Ok(()) => Ok(()),
+        Err(error) => Err(io::Error::new(error.kind(), error.to_string())),
     }
 }
 

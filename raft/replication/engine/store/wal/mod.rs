@@ -332,15 +332,9 @@ impl Wal {
         done: Option<Completion>,
         work: impl FnOnce(&mut Log) -> io::Result<u64>,
     ) -> io::Result<()> {
-        let refuse = |error: io::Error, done: Option<Completion>| {
-            if let Some(done) = done {
-                done(Err(io::Error::new(error.kind(), error.to_string())));
-            }
-            Err(error)
-        };
         let mut log = self.shared.log.write();
         if let Err(error) = self.check_alive() {
-            return refuse(error, done);
+            return fail_write(error, done);
         }
         match work(&mut log) {
             Ok(bytes) => {
@@ -351,7 +345,7 @@ impl Wal {
             }
             Err(error) => {
                 drop(log);
-                refuse(self.fail(doing, error), done)
+                fail_write(self.fail(doing, error), done)
             }
         }
     }
@@ -367,6 +361,14 @@ impl Wal {
         self.shared.fatal.report_io(doing, &error);
         error
     }
+}
+
+/// Passes the error of a write to its completion, if it has one, and returns it.
+fn fail_write(error: io::Error, done: Option<Completion>) -> io::Result<()> {
+    if let Some(done) = done {
+        done(Err(io::Error::new(error.kind(), error.to_string())));
+    }
+    Err(error)
 }
 
 impl Drop for Wal {
@@ -405,14 +407,14 @@ fn open_raft_log(config: &WalConfig) -> Result<RaftLog<Types>, Error> {
     settings.log_cache_capacity = Some(config.cache_bytes_max);
     settings.log_cache_max_items = Some(100_000);
     let opening = format!("opening the log in {}", config.dir.display());
-    // The crate starts a writer thread, for which every entry has to wait. It inherits the priority of the thread that
-    // opens the log.
-    let open = move || {
+    // Opens the log on a thread with a raised priority. The crate starts a writer thread, which inherits that priority, and
+    // every entry has to wait for that thread.
+    let opener = std::thread::spawn(move || {
         raise_priority();
         RaftLog::open(Arc::new(settings))
-    };
-    // The crate panics if a file in the middle is empty.
-    let opened = std::thread::spawn(open)
+    });
+    // A panic counts as damage, because the crate panics if a file in the middle is empty.
+    let opened = opener
         .join()
         .unwrap_or_else(|_| Err(io::Error::new(io::ErrorKind::InvalidData, "a file of it is empty")));
     opened.map_err(|error| match error.kind() {
