@@ -1,8 +1,8 @@
 //! Runs one peer of a control plane: starts its parts in the right order, and stops them.
 //!
 //! [`Peer::bootstrap`] creates a control plane, [`Peer::join`] joins an existing one, [`Peer::open`] restarts a peer
-//! from its data directory, and [`Peer::declared`] chooses among the three. Each returns a running peer. [`Peer::stopped`] tells if the peer had to stop by itself, and
-//! [`Peer::shutdown`] stops it in order.
+//! from its data directory, and [`Peer::declared`] chooses among the three. Each returns a running peer. [`Peer::stopped`]
+//! reports if the peer had to stop by itself, and [`Peer::shutdown`] stops it in order.
 
 mod admission;
 mod backups;
@@ -166,7 +166,7 @@ impl PeerSetup {
         }
     }
 
-    /// Its private key must be saved already.
+    /// Starts a peer that was just admitted. Its private key must be saved already.
     async fn start_joined(self, joined: Joined) -> Result<Peer, Error> {
         let keyring = Keyring::decode(&joined.keyring).map_err(store::Error::from)?;
         self.data.save_keyring(&keyring)?;
@@ -270,7 +270,7 @@ impl Peer {
     ) -> BoxFuture<'_, Result<Peer, Error>> {
         Box::pin(async move {
             let mut setup = PeerSetup::new(config)?;
-            // The start converts or reports an identity that can't be read.
+            // Ignores an identity that can't be read. The start converts or reports it later.
             let identity = setup.data.identity().ok().flatten();
             declaration.is_restored = identity.is_some_and(|identity| identity.origin == Origin::Restore);
             let declaration = Arc::new(declaration);
@@ -280,7 +280,7 @@ impl Peer {
             }
             set_aside::finish(&setup.data)?;
             setup.refuse_used().await?;
-            // Never a key from the disk: with it, a peer that has lost its log would get its old number back.
+            // Always uses a new key. With a key from the disk, a peer that has lost its log would get its old number back.
             let applicant = setup.applicant(certificate::generate_key()?);
             let place = declared::find_place(&setup, declaration, &applicant, status).await?;
             match place {

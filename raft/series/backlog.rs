@@ -16,13 +16,13 @@ use super::{At, SEAL_SAMPLES, SEAL_SPAN_MS, SeriesId, SeriesStore, VALUE_MAX};
 const HOLD_MS: i64 = 3 * 60_000;
 /// How many more samples a head takes: those of six hours, with one every 5 s.
 const SAMPLES_MAX: u32 = 4_400;
-/// A head must fit into a row. Only values with random digits get that far.
+/// The most bytes of a head, which must fit into a row. Only values with random digits reach this limit.
 const BYTES_MAX: usize = 40_000;
-/// What a sample may add to that.
+/// The most bytes that one sample is expected to add to a head.
 const SAMPLE_BYTES: usize = 12;
-/// A gap among this many of the newest samples may be a request that is still on its way.
+/// A gap among this many of the newest samples suggests that a request has not arrived yet.
 const RECENT: usize = 16;
-/// The longest time that such a head spans.
+/// The longest time that a head spans while it is held open.
 const SPAN_MAX_MS: i64 = 24 * 3_600_000;
 /// The most clients that send a backlog at one time. Further ones must send theirs in order.
 const CLIENTS_MAX: usize = 256;
@@ -47,7 +47,7 @@ impl Backlogs {
         if is_held { SPAN_MAX_MS } else { SEAL_SPAN_MS }
     }
 
-    /// Also forgets those that a wrong clock has put far into the future.
+    /// Removes the backlogs that have ended, and those whose end a wrong clock has put far into the future.
     pub(super) fn forget_old(&mut self, at: At) {
         self.0.retain(|_, until| (1..=SEAL_SPAN_MS).contains(&until.saturating_sub(at.now_ms)));
     }
@@ -68,7 +68,7 @@ impl Backlogs {
         Ok(Backlogs(all))
     }
 
-    /// For the digest.
+    /// The times at which the backlogs end. The digest includes them.
     pub(super) fn ends(&self) -> impl Iterator<Item = i64> {
         self.0.values().copied()
     }
@@ -84,8 +84,9 @@ impl SeriesStore {
         }
     }
 
-    /// Adds late samples of one series, which ascend. Each alone would have the head packed again. Returns how many it took from
-    /// the front: the others are for [`SeriesStore::push`], which knows why to refuse them.
+    /// Adds late samples of one series, which must be ordered by time. Packs the head once for all of them instead of once
+    /// for each. Returns how many it took from the front. The caller passes the rest to [`SeriesStore::push`], which gives
+    /// the reason if it refuses one.
     pub fn push_late(&mut self, at: At, id: SeriesId, late: impl Iterator<Item = (i64, f64)>) -> usize {
         let is_held = self.has_room_for_backlogs() && self.backlogs.holds(at, self.dictionary.entry(id));
         if !is_held {
@@ -131,13 +132,15 @@ impl SeriesStore {
         late.len()
     }
 
-    /// A client whose clock is behind sends a backlog for ever. Its large heads must not take the room of series.
+    /// Whether heads may stay open, which is so while less than half of the memory is used. A client whose clock is behind
+    /// seems to send a backlog for ever, and its large heads must not take the memory that new series need.
     pub(super) fn has_room_for_backlogs(&self) -> bool {
         self.memory_bytes() < self.memory_max() / 2
     }
 }
 
-/// `usual` has the number of samples and the age at which a head is sealed. Unless it `may_grow`, nothing else counts.
+/// In these methods, `usual` is the number of samples and the age at which a head is normally sealed. A head exceeds these
+/// limits only if `may_grow` is true.
 impl Head {
     /// Whether it must be sealed before it gets a sample with this time.
     #[inline]
@@ -156,7 +159,8 @@ impl Head {
         !stays_open
     }
 
-    /// Whether it must be sealed now. Heads that have grown take turns, or all of a client would be sealed together from then on.
+    /// Whether it must be sealed now. A head that has grown is sealed at a size that depends on its id. Otherwise all heads
+    /// of a client would be sealed at the same time from then on.
     #[inline]
     pub(super) fn is_full(
         &self,
@@ -171,8 +175,8 @@ impl Head {
         !may_grow || is_at_limit || is_at_seal_size && !is_held()
     }
 
-    /// Whether a head that has just reached its usual size lacks a recent sample. After a short outage, an agent's next request may
-    /// overtake the one that it repeats, before anything tells of a backlog.
+    /// Whether a head that has just reached its usual size lacks a recent sample. After a short outage, an agent's next
+    /// request may overtake the one that it repeats, before the store knows that there is a backlog.
     pub(super) fn awaits_sample(&self, usual: (u32, i64)) -> bool {
         if self.count() != usual.0 {
             return false;

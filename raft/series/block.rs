@@ -54,9 +54,10 @@ impl Resolution {
         }
     }
 
-    /// Where data of this resolution that ends at `end` gives way to a block that overlaps it: at the start of its last rollup,
-    /// which that block may have more completely. Samples are the same on all peers, but when blocks expire, peers may group them
-    /// differently, and a transfer that breaks off leaves blocks of two peers.
+    /// The time at which readers switch from a block that ends at `end` to a later block that overlaps it. This is the start
+    /// of the first block's last rollup, because the later block may have more samples of that period. Blocks can overlap
+    /// because peers may group the same samples differently when blocks expire, and an interrupted transfer leaves blocks of
+    /// two peers.
     pub(super) const fn cut(self, end: i64) -> i64 {
         end - end.rem_euclid(self.width_ms())
     }

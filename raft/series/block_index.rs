@@ -45,8 +45,8 @@ impl Stored {
     }
 }
 
-/// A list for each resolution, with its length. The starts and the ends in a list ascend. They seldom overlap: see
-/// [`Resolution::cut`].
+/// The stored blocks of a series: one encoded list for each resolution, preceded by its length. The starts and the ends in a
+/// list ascend. Blocks seldom overlap: see [`Resolution::cut`].
 #[derive(Debug)]
 pub(super) struct BlockIndex {
     lists: Box<[u8]>,
@@ -60,7 +60,7 @@ impl Default for BlockIndex {
     }
 }
 
-/// What is known of a list without reading it.
+/// The totals of a list, which can be read without decoding its blocks.
 pub(super) struct Summary {
     pub(super) blocks: usize,
     pub(super) bytes: u64,

@@ -66,7 +66,7 @@ pub(super) struct Entry {
 /// The series of a counter, by node.
 #[derive(Debug, Default)]
 struct OfCounter {
-    /// Old series are removed first, which in a vector would move all others.
+    /// A queue and not a vector, because old series are removed first, which in a vector would move all others.
     nodes: BTreeMap<Arc<str>, VecDeque<SeriesId>>,
     count: usize,
     /// How many of them count for quotas.
@@ -87,7 +87,7 @@ fn split_set(key: KeyRef<'_>) -> Option<(KeyRef<'_>, &str)> {
 struct OfNode {
     ids: BTreeSet<SeriesId>,
     keys: HashMap<Shared, SeriesId, RandomState>,
-    /// Series with labels are here instead, by their key without its label set.
+    /// The series with labels, by their key without its label set. They are not in `keys`.
     targets: HashMap<Shared, Sets, RandomState>,
     /// How many series count for each client that pushes them or, if peers collect them, for each counter.
     shares: BTreeMap<Arc<str>, usize>,
@@ -140,7 +140,8 @@ pub(super) struct Dictionary {
     next: u32,
     entries: IdMap<Entry>,
     by_counter: BTreeMap<Arc<str>, OfCounter>,
-    /// Each pushed sample is looked up here. Like the maps in it, it is never iterated.
+    /// The series of each node. Each pushed sample is looked up here. This map is never iterated, since its order differs
+    /// between peers.
     by_node: HashMap<Arc<str>, Box<OfNode>, RandomState>,
     labelled: LabelIndex,
     postings: Postings,
@@ -149,7 +150,7 @@ pub(super) struct Dictionary {
     /// How many clients have each number of series.
     client_sizes: BTreeMap<usize, usize>,
     pushed: usize,
-    /// How many count for quotas, and how many would if they had not ended.
+    /// How many series count for quotas.
     counted: usize,
     /// How many series would count for quotas if none had ended.
     present: usize,
@@ -178,7 +179,7 @@ impl Dictionary {
         self.counted
     }
 
-    /// The same with those that have ended. See [`SeriesKey::is_counted`].
+    /// How many series count for quotas, or would count if they had not ended. See [`SeriesKey::is_counted`].
     pub(super) fn present(&self) -> usize {
         self.present
     }
@@ -289,7 +290,7 @@ impl Dictionary {
         self.set_counted(id, is_counted);
     }
 
-    /// Lets a series count for the quotas of its counter, its node and its client, or no longer.
+    /// Sets whether a series counts for the quotas of its counter, its node and its client.
     pub(super) fn set_counted(&mut self, id: SeriesId, is_counted: bool) {
         let Some(entry) = self.entries.get_mut(id).filter(|entry| entry.is_counted != is_counted) else {
             return;
@@ -403,7 +404,7 @@ impl Dictionary {
         self.by_node.get(node).map_or(0, |of_node| of_node.counted)
     }
 
-    /// How many series of a node do not.
+    /// How many series of a node do not count for quotas.
     pub(super) fn uncounted_of_node(&self, node: &str) -> usize {
         self.by_node.get(node).map_or(0, |of_node| of_node.ids.len() - of_node.counted)
     }
@@ -421,13 +422,13 @@ impl Dictionary {
         self.by_node.get(node).and_then(|of_node| of_node.shares.get(sharer)).copied().unwrap_or(0)
     }
 
-    /// How many series clients have pushed, of each at most `max`.
+    /// How many series all clients have pushed, counting at most `max` for each client.
     pub(super) fn pushed(&self, max: usize) -> usize {
         let borrowed = self.client_sizes.range(max..).map(|(series, clients)| (series - max) * clients);
         self.pushed - borrowed.sum::<usize>()
     }
 
-    /// Counts a series more or less for a client.
+    /// Adds `change` to the number of series that count for a client.
     fn count_for(&mut self, client: &Arc<str>, change: isize) {
         let before = self.by_client.remove(client).unwrap_or(0);
         let after = before.saturating_add_signed(change);

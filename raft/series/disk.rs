@@ -1,19 +1,19 @@
 //! How much disk the samples take, and which of them have to go so that the rest fits into a limit.
 //!
 //! Peers merge and delete blocks at their own pace, so their figures differ a little. Therefore only the leader measures for
-//! the limit, and the log tells all peers the time before which samples are deleted.
+//! the limit, and all peers learn from the log before which time samples are deleted.
 
 use super::Resolution;
 use super::retention::Floors;
 use super::store::SeriesStore;
 
-/// What a segment needs to find a block, in bytes.
+/// The bytes that one block takes in the index of a segment.
 const INDEX_BYTES: u64 = 20;
 /// What the rows of a series take besides its samples, in bytes.
 const SERIES_BYTES: u64 = 96;
 /// Blocks are added up by periods of this length, in ms. No rollup is shorter.
 const PERIOD_MS: i64 = Resolution::FiveMinutes.width_ms();
-/// Eleven years, which is longer than anything is kept.
+/// The greatest age that is distinguished, in periods: eleven years, which is longer than anything is kept.
 const PERIODS_MAX: i64 = 11 * 366 * 288;
 /// How many groups of series one call of [`SeriesStore::measure`] looks at.
 const GROUPS_MAX: usize = 64;
@@ -45,7 +45,8 @@ impl DiskUse {
         }
     }
 
-    /// The same for the sums alone, which is much quicker. It can't tell [`DiskUse::cut_to`].
+    /// Like [`DiskUse::new`], but measures only the sums, which is much quicker. [`DiskUse::cut_to`] does not work on the
+    /// result.
     pub fn without_ages(now_ms: i64) -> DiskUse {
         DiskUse { wants_ages: false, ..DiskUse::new(now_ms) }
     }

@@ -9,7 +9,8 @@ use super::store::SeriesStore;
 use super::{BlockId, BlockMeta, DELETIONS_MAX, Resolution, SeriesId};
 
 /// The most bytes that the inputs of a merged block may have. The merged block then stays below [`super::BLOCK_BYTES_MAX`].
-/// If an encoder changed the sizes of blocks, peers of two versions would merge different ones, and could not repair each other's.
+/// Because of this limit, encoders must not change the sizes of blocks: peers of two versions would merge different blocks,
+/// and could not repair each other's.
 const MERGED_BYTES_MAX: u32 = 40 * 1024;
 const DAY_MS: i64 = 24 * 3_600_000;
 /// Blocks of this tier are not merged further.
@@ -44,7 +45,7 @@ impl SeriesStore {
     /// week of 5 minutes, or half a year of hours. The time spans are limited because a block is only deleted when all of its
     /// data has expired.
     fn fan(&self, resolution: Resolution) -> Fan {
-        // Older peers would not merge the same blocks.
+        // The larger size is used only once all peers know it, because all peers must merge the same blocks.
         let hours = if self.rolls_up_all { 4_320 } else { 2_016 };
         match resolution {
             Resolution::Raw => Fan { blocks: 12, entries: 8_640, span_ms: 4 * DAY_MS },
@@ -53,8 +54,9 @@ impl SeriesStore {
         }
     }
 
-    /// From now on series with labels get rollups, too, and rollups get edges. The series of the counters in `raw_only` get no
-    /// more. This is not stored, so it comes before each entry once all peers know it.
+    /// From now on series with labels get rollups, too, and rollups get edges. The series of the counters in `raw_only` get
+    /// no more rollups. This setting is not stored, so once all peers support it, it must be called before each log entry is
+    /// applied.
     pub fn roll_up_all<'a>(&mut self, raw_only: impl Iterator<Item = &'a str> + Clone) {
         if self.rolls_up_all && raw_only.clone().eq(self.raw_only.iter().map(|name| &**name)) {
             return;
@@ -218,9 +220,10 @@ impl SeriesStore {
         self.candidates.append(&mut self.too_new);
     }
 
-    /// Blocks that were newer than the state when the peer started are made again, unless their series is removed before that. Returns
-    /// some of those that were not, since nothing else would delete them. A merge may still make them again, and storing a block cancels
-    /// its deletion. So the storage must learn of these deletions before it stores another block.
+    /// Returns blocks to delete that were newer than the state when the peer started, and were not made again. Applying the
+    /// log makes such blocks again, unless their series is removed first, and then nothing else would delete them. The
+    /// storage must learn of these deletions before it stores another block, because a merge may still make one of them, and
+    /// storing a block cancels its deletion.
     pub fn take_not_made_again(&mut self) -> Vec<BlockId> {
         let from = self.ahead.len().saturating_sub(DELETIONS_MAX);
         let candidates = self.ahead[from..].iter().copied();
@@ -241,7 +244,7 @@ impl SeriesStore {
             self.sealing.get(&id).and_then(|sealing| sealing.first()).map(|(sealed, _)| sealed.id.start);
         Resolution::ALL.into_iter().find_map(|resolution| {
             let blocks: Vec<Stored> = series.blocks.of(resolution).collect();
-            // Only blocks before the first head that is not stored yet, and only those that a crash can't take back.
+            // A block is ready if it is before the first head that is not stored yet, and a crash can't undo its sealing.
             let ready = blocks.partition_point(|block| {
                 block.sealed_at <= self.durable && unstored.is_none_or(|start| block.end < start)
             });

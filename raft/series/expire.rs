@@ -15,7 +15,7 @@ pub const LOOKED_AT_MAX: usize = if cfg!(test) { 1_024 } else { 8_192 };
 pub const EXPIRE_MAX: usize = 1_024;
 /// One call stops deleting blocks after this many.
 const BLOCKS_MAX: usize = if cfg!(test) { EXPIRE_MAX } else { 6 * EXPIRE_MAX };
-/// In a store with more series, a look at all of them is a noticeable part of a peer's work.
+/// In a store with more series than this, checking all of them is a noticeable part of a peer's work.
 const MANY_SERIES: usize = 50_000;
 
 /// The most series that one call of [`SeriesStore::set_future_aside`] sets aside.
@@ -58,8 +58,8 @@ impl SeriesStore {
         self.count() > MANY_SERIES && self.settings.is_some() && !self.is_filled(48)
     }
 
-    /// Like [`SeriesStore::expire`]. If a quota is nearly full, the series of the `deleted` counters make room at once.
-    /// Their names are in ascending order.
+    /// Like [`SeriesStore::expire`]. If a quota is nearly full, it also removes the silent series of the `deleted` counters
+    /// much sooner than others. The names in `deleted` must be in ascending order.
     pub fn expire_abandoned(
         &mut self,
         at: At,
@@ -69,7 +69,7 @@ impl SeriesStore {
     ) -> Expired {
         let floors = retention.floors(at.now_ms);
         if self.floors.of(Resolution::Raw) > at.now_ms {
-            // The clock was ahead for so long that present samples would count as expired.
+            // Lowers the floors again: the clock was ahead for so long that present samples would count as expired.
             self.floors = floors;
         }
         self.floors.raise(floors);
@@ -100,7 +100,8 @@ impl SeriesStore {
             let silent = series.last.saturating_add(SEAL_SPAN_MS) < at.now_ms
                 && series.head.count() > 0
                 && !self.backlogs.holds(at, self.dictionary.entry(id));
-            // Sealing frees memory, because the samples are then only in a block.
+            // If memory is short, a half-full head is sealed too. That frees memory, because its samples are then only in a
+            // block.
             let is_due = silent || memory > self.memory_max() && series.head.count() >= SEAL_SAMPLES / 2;
             if is_due && series.head.count() > 0 {
                 expired.sealed += 1;
@@ -166,13 +167,14 @@ impl SeriesStore {
                 .iter()
                 .any(|resolution| series.blocks.has_before(*resolution, floors.of(*resolution)))
         });
-        // The inputs of a merge are needed until it is confirmed.
+        // Deletes nothing during a merge, because its inputs are needed until it is confirmed.
         if !any_old || self.merging.contains(&id) {
             return 0;
         }
         let rolls_up = self.rolls_up(id);
         let Some(series) = self.series_mut(id) else { return 0 };
-        // Rollups of what is older than the longest retention would be deleted at once.
+        // Blocks that are older than the longest retention count as rolled up, because their rollups would be deleted at
+        // once.
         let needless_to = floors.of(Resolution::Hour).saturating_sub(1);
         let rolled: [i64; 3] = Resolution::ALL.map(|resolution| match resolution.coarser() {
             Some(coarser) if rolls_up || resolution != Resolution::Raw => {
@@ -182,7 +184,7 @@ impl SeriesStore {
         });
         let mut gone = Vec::new();
         let mut due = false;
-        // The finest resolution first, because the coarser blocks tell up to where the finer ones are rolled up.
+        // Begins with the finest resolution, because the coarser blocks show up to which time the finer ones are rolled up.
         for resolution in Resolution::ALL {
             let at = resolution.index();
             let floor = floors.of(resolution);

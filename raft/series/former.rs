@@ -12,10 +12,11 @@ use super::store::SeriesStore;
 use super::{SeriesId, SeriesKey};
 use rscaler_util::work::rows_touched;
 
-/// The most former series that make room for one new series. More than one, because names differ in length.
+/// The most former series that are removed to make room for one new series. One may not free enough, because names differ in
+/// length.
 const GIVE_WAY_MAX: usize = 4;
 
-/// What takes the place of the node in the series of a former node.
+/// The text that replaces the node's name in the keys of a former node's series.
 pub fn former_place(node: &str, number: u64) -> String {
     format!("{node}~{number}")
 }
@@ -30,7 +31,8 @@ pub fn split_former(place: &str) -> Option<(&str, u64)> {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Leaving {
     number: u64,
-    /// It has the series of its name with lower ids, unless an earlier departure has them.
+    /// The departure covers the series of its node whose ids are lower than this, except those that an earlier departure
+    /// covers.
     below: SeriesId,
 }
 
@@ -130,7 +132,8 @@ impl SeriesStore {
     /// Gives the series of a departure back to its node, and subtracts them from `left`. Returns false if some remain for a later
     /// call. The node must get no new series meanwhile.
     pub fn return_some(&mut self, node: &str, number: u64, left: &mut usize) -> bool {
-        // The series have low ids, so they would count as those of a departure that is still being renamed.
+        // Waits until no departure of this node is being renamed. The returned series have low ids, so they would count as
+        // part of it.
         if self.leaving.contains_key(node) {
             return false;
         }
@@ -140,7 +143,8 @@ impl SeriesStore {
         for id in ids {
             let Some(key) = self.key(id) else { continue };
             let key = SeriesKey { node: node.into(), ..SeriesKey::clone(key) };
-            // Two series never share a key. The rest stay those of a former node.
+            // Stops if the key is taken, because two series never share a key. The remaining series stay with the former
+            // node.
             if self.dictionary.id(key.parts()).is_some() {
                 return true;
             }
@@ -192,7 +196,7 @@ impl SeriesStore {
         is_removed
     }
 
-    /// Removes former series if there is no room for a new one. They only use what present nodes leave free.
+    /// Removes former series if there is no room for a new one. They may only use the room that present nodes leave free.
     pub(super) fn make_room(&mut self) {
         for _ in 0..GIVE_WAY_MAX {
             let is_full =
@@ -203,13 +207,14 @@ impl SeriesStore {
         }
     }
 
-    /// Whether former series should give way for the sake of memory. That begins before [`SeriesStore::expire`] removes
+    /// Whether former series should be removed to free memory. This becomes true before [`SeriesStore::expire`] removes
     /// silent series of present nodes.
     pub fn is_short_of_memory(&self) -> bool {
         self.memory_bytes() > self.memory_max() / 8 * 7
     }
 
-    /// Must be called at the end of each entry, because the changes are not stored.
+    /// Returns and clears the changes of former series. Must be called at the end of each log entry, because they are not
+    /// stored.
     pub fn take_former_changes(&mut self) -> FormerChanges {
         let mut changes = std::mem::take(&mut self.former_changes);
         changes.settled.append(&mut self.dictionary.emptied);

@@ -30,7 +30,7 @@ impl Packed {
         unpack(self.base, &self.bytes, scratch, out)
     }
 
-    /// Appends it as rows have it.
+    /// Appends it to `out` in the format of rows.
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         put_signed(out, self.base);
         put_varint(out, u64::from(self.count));
@@ -66,7 +66,8 @@ impl Tail {
     }
 }
 
-/// The head of a series. Samples are ordered by time, and each time occurs once. The fields are ordered like those of a series.
+/// The head of a series. Samples are ordered by time, and each time occurs once. The fields that each new sample needs come
+/// first, so that they share cache lines.
 #[derive(Debug, Clone)]
 #[repr(C)]
 pub(super) struct Head {
@@ -159,8 +160,8 @@ impl Head {
         }
     }
 
-    /// Grows to the next size that allocators have, which are four for each doubling. Doubling would waste a quarter of the
-    /// memory that heads take.
+    /// Makes room for `more` bytes by growing to the allocator's next size class, of which there are four for each doubling.
+    /// Doubling the capacity would waste a quarter of the memory that heads take.
     #[inline]
     fn make_room(&mut self, more: usize) {
         let needed = self.bytes.len() + more;

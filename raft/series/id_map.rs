@@ -7,7 +7,7 @@ use super::SeriesId;
 /// Values by id, in the order of the ids.
 #[derive(Debug)]
 pub struct IdMap<T> {
-    /// For each 64 ids, a bit for each that is present, and the values of these.
+    /// One page for each 64 ids: a bitmap of the ids that are present, and their values.
     pages: BTreeMap<u32, (u64, Vec<T>)>,
     len: usize,
 }
@@ -50,7 +50,7 @@ impl<T> IdMap<T> {
         values.get_mut(position(*present, id).ok()?)
     }
 
-    /// Returns the value that the id had.
+    /// Sets the value of an id, and returns the value that it had.
     pub fn insert(&mut self, id: SeriesId, value: T) -> Option<T> {
         let (present, values) = self.pages.entry(id.0 / 64).or_default();
         match position(*present, id) {
@@ -62,7 +62,7 @@ impl<T> IdMap<T> {
         None
     }
 
-    /// Returns the value that the id had.
+    /// Removes the value of an id, and returns it.
     pub fn remove(&mut self, id: SeriesId) -> Option<T> {
         let (present, values) = self.pages.get_mut(&(id.0 / 64))?;
         let value = values.remove(position(*present, id).ok()?);

@@ -164,7 +164,7 @@ impl Rollups {
         hashes.fold(0, u64::wrapping_add)
     }
 
-    /// Sets the count and the digest of `meta`.
+    /// Encodes the rollups as a block with this `meta`, whose count and digest it replaces.
     fn into_block(self, meta: BlockMeta) -> Result<Block, Error> {
         let width = meta.id.resolution.width_ms();
         let meta = BlockMeta { count: self.all.len() as u32, digest: fold(self.hash()), ..meta };
@@ -173,7 +173,8 @@ impl Rollups {
             return Block::assemble(meta, Codec::Rollups, &payload);
         }
         encode_edges(width, &self.all, &self.edges, &mut payload);
-        // Values can compress much worse together than apart. Rollups alone always fit, and a job must not fail for ever.
+        // Leaves out the edges if the block is too large with them, so that the job does not fail for ever. Values can
+        // compress much worse together than apart, but the rollups alone always fit.
         Block::assemble(meta, Codec::RollupsWithEdges, &payload)
             .or_else(|_| Rollups::without_edges(self.all).into_block(meta))
     }

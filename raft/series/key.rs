@@ -46,7 +46,7 @@ pub struct SeriesKey {
     pub instance: Option<Arc<str>>,
 }
 
-/// What takes the place of the node in the series of a whole cluster. It is no valid name.
+/// The text that replaces the node's name in the keys of a whole cluster's series. No node can have this name.
 pub fn cluster_place(cluster: &str) -> String {
     format!("~{cluster}")
 }
@@ -172,7 +172,7 @@ impl<'a> KeyRef<'a> {
         KeyRef { counter, node, jvm: Some(target), instance: Some(label_set) }
     }
 
-    /// Comes before the keys of all series of a target.
+    /// A key without a label set, which sorts before the keys of all series of a target.
     pub fn of_target(target: &'a Target) -> KeyRef<'a> {
         KeyRef { counter: &target.counter, node: &target.place, jvm: Some(&target.text), instance: None }
     }
@@ -205,7 +205,8 @@ impl<'a> KeyRef<'a> {
         single.filter(|(_, value)| !value.is_empty()).chain(packed.into_iter().flat_map(LabelsRef::iter))
     }
 
-    /// What tells the series of a counter on one node apart: the instance, or pushed labels as a selector.
+    /// The text that distinguishes the series of a counter on one node: the instance, or pushed labels written as a
+    /// selector.
     pub fn instance_text(self) -> Option<Cow<'a, str>> {
         let selector = self.pushed_labels().map(|labels| Labels::new(labels.iter()).to_string().into());
         selector.or(self.instance.map(Cow::Borrowed))

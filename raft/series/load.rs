@@ -166,7 +166,7 @@ impl SeriesStore {
             }
         }
         for id in self.dictionary.ids().collect::<Vec<_>>() {
-            // Most of them were merged, but not deleted yet.
+            // Deletes the blocks that lie within another one. Most of them were merged, but not deleted yet.
             let covered = self.series_mut(id).map(|series| series.take_covered(id));
             self.deletions.extend(covered.into_iter().flatten());
         }
@@ -193,7 +193,7 @@ impl SeriesStore {
     }
 }
 
-/// A head as far as the rows so far tell. It is decoded only after the last one.
+/// The parts of a head from the rows that were read so far. It is decoded only after the last row.
 #[derive(Default)]
 struct StoredHead {
     base: i64,

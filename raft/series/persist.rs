@@ -30,8 +30,8 @@ pub const ROW_BYTES_MAX: usize = 48 * 1024;
 /// The most blocks that one checkpoint deletes. After a start it may delete as many more that were not made again.
 pub const DELETIONS_MAX: usize = 100_000;
 
-/// When a row has this length, the next one is started. So it is before an addition that is larger than the rest up to
-/// [`ROW_BYTES_MAX`], which only the head of a backlog is.
+/// When a row has this length, the next one is started. A new row is also started before an addition that might not fit into
+/// [`ROW_BYTES_MAX`]. Only a head that has grown for a backlog is that large.
 const ROW_FULL: usize = 28 * 1024;
 const ROWS_MAX: usize = 24;
 
@@ -115,7 +115,8 @@ impl SeriesStore {
     }
 }
 
-/// In the global row, the time of the oldest sample follows. No backlog begins so, because its client has a name.
+/// In the global row, this byte marks that the time of the oldest sample follows. A backlog can't begin with it, because it
+/// begins with the length of its client's name, which is not empty.
 pub(super) const OLDEST: u8 = 0;
 
 fn put_key(out: &mut Vec<u8>, key: KeyRef<'_>, client: Option<&str>) {

@@ -49,7 +49,7 @@ pub(super) struct Series {
     pub(super) head: Head,
     /// All samples up to this time are in stored blocks; `i64::MIN` if there are none. Differs between peers.
     pub(super) stored_to: i64,
-    /// At most [`super::TAIL_SAMPLES`].
+    /// Copies of the newest sealed samples, at most [`super::TAIL_SAMPLES`].
     pub(super) tail: Tail,
     pub(super) blocks: BlockIndex,
     pub(super) refused: Option<Box<Refused>>,
@@ -57,7 +57,7 @@ pub(super) struct Series {
     pub(super) persisted: Option<u32>,
 }
 
-// The allocator's next size is 320 bytes.
+// A series must fit into 256 bytes, because the allocator's next size class is 320 bytes.
 const _: () = assert!(size_of::<Series>() <= 256);
 
 impl Series {
@@ -82,8 +82,9 @@ impl Series {
 
     /// At how many samples, and at which age in ms, its head is sealed.
     ///
-    /// The series of a fleet begin together. If they were sealed together too, that would stall the peer every
-    /// few hours. So the first head of each is cut short by its own amount, and they stay apart from then on.
+    /// The first head of each series is shortened by an amount that depends on its id, so series are sealed at different
+    /// times from then on. The series of a fleet begin together, and sealing them together would stall the peer every few
+    /// hours.
     #[inline]
     pub(super) fn seals_at(&self, id: SeriesId, rules: &Rules) -> (u32, i64) {
         if !self.is_labelled && *rules == Rules::First || self.sealed_to > i64::MIN {
@@ -93,7 +94,8 @@ impl Series {
         (samples, SEAL_SPAN_MS / i64::from(SEAL_SAMPLES) * i64::from(samples))
     }
 
-    /// Whether a stale marker has ended it, or no sample has come since it was sealed, as after six silent hours.
+    /// Whether its last sample is a stale marker, or no sample has come since it was sealed, which happens after six silent
+    /// hours.
     #[inline]
     pub(super) fn has_ended(&self) -> bool {
         is_stale(self.last_value) || self.head.count() == 0 && self.last > i64::MIN

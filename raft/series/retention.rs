@@ -56,15 +56,16 @@ impl Floors {
     }
 }
 
-/// From now on the store knows the time of its oldest sample, unless it has taken samples before. Older peers can't read that.
+/// Makes the store track the time of its oldest sample, unless it has accepted samples before. Older peers can't read a
+/// global row with that time, so all peers must support it.
 pub fn track_oldest_sample(store: &mut SeriesStore) {
     if store.accepted == 0 {
         store.oldest_ms.get_or_insert(i64::MAX);
     }
 }
 
-/// Lets a longer retention reach into the past, if no sample has ever expired. Otherwise it grows only with time, because peers
-/// delete expired blocks at their own pace, and would give different answers.
+/// Applies a longer retention to past times too, but only if no sample has ever expired. Otherwise the kept range grows only
+/// as time passes, because peers delete expired blocks at their own pace, and would give different answers.
 pub fn extend_retention(store: &mut SeriesStore, retention: &Retention, now_ms: i64) {
     if store.oldest_ms.is_some_and(|oldest| oldest >= store.raw_since()) {
         for (floor, to) in store.floors.0.iter_mut().zip(retention.floors(now_ms).0) {

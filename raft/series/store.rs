@@ -35,7 +35,8 @@ pub const VALUE_MAX: f64 = 1e300;
 pub const TAIL_SAMPLES: usize = 60;
 /// How many series [`SeriesStore::prefetch`] should get at once. They fit into the first cache of a processor.
 pub const PREFETCHED: usize = 64;
-/// No command reads the past of a series with labels. These tell its last value and its interval.
+/// How many sealed samples a series with labels keeps in memory. They only give its last value and its interval, since no
+/// command reads its past.
 pub(super) const LABELLED_TAIL_SAMPLES: usize = 3;
 /// How many groups of series one call of [`SeriesStore::add_status`] looks at.
 const STATUS_GROUPS: usize = 256;
@@ -99,7 +100,7 @@ pub struct SeriesStore {
     /// See [`SeriesStore::limit_live_series`].
     pub(super) settings: Option<Settings>,
     pub(super) backlogs: Backlogs,
-    /// Replace those of the rules, in tests.
+    /// Quotas that replace those of the rules. Only tests set them.
     pub(super) quotas: Option<Quotas>,
     pub(super) reserved: Reserved,
     /// The number of samples in all heads.
@@ -281,8 +282,8 @@ impl SeriesStore {
         outcome
     }
 
-    /// Brings series into the processor's cache. These short loops wait for many of them at once, while [`Self::push`] would wait
-    /// for one after the other.
+    /// Loads series into the processor's cache. In these short loops the processor fetches many of them from memory at once,
+    /// while [`Self::push`] would wait for one after the other.
     pub fn prefetch(&self, ids: impl Iterator<Item = SeriesId> + Clone) {
         let all = ids.filter_map(|id| self.series(id));
         black_box(all.clone().fold(0, |any, series| any ^ series.last ^ i64::from(series.head.count())));
@@ -380,7 +381,7 @@ impl SeriesStore {
         let kept = if series.is_labelled { LABELLED_TAIL_SAMPLES } else { TAIL_SAMPLES };
         reserved.remove(series);
         let mut newest = series.head.newest(kept);
-        // The last number must stay, for `latest`.
+        // If the head has only a stale marker, the old tail is kept too, because `latest` needs the last number.
         if !series.is_labelled && matches!(newest.values[..], [only] if is_stale(only)) {
             newest = series.recent(i64::MIN, i64::MAX);
         }
@@ -410,7 +411,8 @@ impl SeriesStore {
     pub fn latest(&self, id: SeriesId) -> Option<(i64, f64)> {
         let series = self.series(id)?;
         if is_stale(series.last_value) && !series.is_labelled {
-            // No marker follows another. Mostly this needs only the samples that are not packed yet.
+            // Returns the sample before the marker, which is never a marker itself. Mostly this needs only the samples that
+            // are not packed yet.
             let Samples { times, values } = series.head.newest(2);
             let before = (times.len() == 2).then(|| (times[0], values[0]));
             return before.or_else(|| self.window(id, i64::MIN, i64::MAX).pop());
@@ -505,9 +507,9 @@ impl SeriesStore {
         status
     }
 
-    /// Starts to collect statistics: returns those that need no look at each series, and the position for the first call of
-    /// [`Self::add_status`]. That method adds the others in parts, so that the caller can release the lock on the state in
-    /// between.
+    /// Starts to collect statistics. Returns those that are known without visiting each series, and the position for the
+    /// first call of [`Self::add_status`]. That method adds the others in parts, so that the caller can release the lock on
+    /// the state in between.
     pub fn begin_status(&self) -> (StoreStatus, Option<usize>) {
         let sealing = self.sealing.values().flatten();
         let status = StoreStatus {

@@ -83,7 +83,8 @@ impl SeriesStore {
         }
         let count = DELETIONS_MAX.min(self.deletions.len());
         let taken = self.deletions.drain(..count).collect();
-        // Series that began together are merged together, which leaves millions here for some hours.
+        // Frees the queue's memory. Series that began together are merged together, which leaves millions of deletions in it
+        // for some hours.
         if self.deletions.is_empty() {
             self.deletions.shrink_to_fit();
         }

@@ -17,8 +17,8 @@ use rscaler_codec::FormatKind;
 
 /// The schema that this version writes.
 const SCHEMA: u16 = 6;
-/// The encrypted keyring is a section at this offset. So the command line of earlier releases, which verifies each backup that it
-/// downloads, knows the piece and counts it.
+/// The encrypted keyring is stored as a section with this offset, and not as a new kind of piece. So the command line of
+/// earlier releases, which verifies each backup that it downloads, can decode the piece and counts it.
 const KEYRING_OFFSET: u64 = u64::MAX;
 
 /// One piece of a backup. The order of the variants is part of the format: only append.
@@ -120,14 +120,14 @@ pub(crate) fn pieces_with(
     Ok(first.into_iter().map(Ok).chain(rest))
 }
 
-/// The beginning of a backup that was read, and its rest.
+/// Reads the beginning of a backup and keeps these bytes, so that the backup can then be read again from its first byte.
 pub struct Peeked<R> {
     read: Vec<u8>,
     rest: R,
 }
 
 impl<R: Read> Peeked<R> {
-    /// Nothing is read yet.
+    /// Wraps `source` without reading from it.
     pub fn new(source: R) -> Peeked<R> {
         Peeked { read: Vec::new(), rest: source }
     }
@@ -139,7 +139,7 @@ impl<R: Read> Peeked<R> {
     pub fn encrypted_keyring(&mut self) -> Result<Option<Vec<u8>>, Error> {
         let mut reader = match Reader::begin_with_schema(self, SCHEMA) {
             Ok((reader, ..)) => reader,
-            // It is of the first release.
+            // A header with another schema is taken for that of the first release, whose backups have no keyring.
             Err(Error::Format(_)) => return Ok(None),
             Err(error) => return Err(error),
         };

@@ -164,7 +164,8 @@ impl DataDir {
             Err(TryLockError::Error(error)) => return Err(io_error("lock", &lock_path)(error)),
         }
         create_private_dir(&path.join("tls"))?;
-        // Also if somebody else created them: other users may be able to enter the data directory itself.
+        // Restricts the subdirectories even if somebody else created them, because other users may be able to enter the data
+        // directory itself.
         OWN_DIRS.iter().try_for_each(|dir| make_private(&path.join(dir)))?;
         Ok(DataDir { path, _lock: lock })
     }

@@ -156,7 +156,7 @@ impl Admitter {
         let role = former.map_or(PeerRole::Voter, |(_, peer)| peer.role);
         let token = self.create_token(role).await?;
         match self.commit(admit(token, join)).await? {
-            // The removal of a peer has deleted the token.
+            // The new peer may try again: the removal of some peer has deleted the token in the meantime.
             Err(rejection) if rejection.kind == RejectionKind::NotFound => Err(not_yet(rejection.message)),
             outcome => admitted(outcome),
         }
@@ -217,7 +217,7 @@ impl Admitter {
     }
 }
 
-/// The command needs no request id: applying it twice gives the same answer.
+/// The command that admits a peer. It needs no request id: applying it twice gives the same answer.
 fn admit(token: [u8; 32], join: &Join) -> Command {
     Command::AdmitPeer {
         token: Some(token),

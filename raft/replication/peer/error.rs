@@ -102,7 +102,7 @@ pub enum Stopped {
 }
 
 impl Error {
-    /// The data directory has this file, which is in the way.
+    /// The error for a file in the data directory that is left from an earlier use.
     pub(super) fn left_over(path: &std::path::Path) -> Error {
         Error::Founding(format!(
             "{} is left from another peer, or from a restore that was interrupted: use an empty data directory",

@@ -32,7 +32,7 @@ use rscaler_state::{Notice, State};
 use rscaler_util::durable;
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
-/// How long a peer must have worked with a majority before it doubts a single peer that says that it was removed.
+/// How long a peer must have worked with a majority before it ignores a single peer that reports its removal.
 const SETTLED_AFTER: Duration = Duration::from_secs(3);
 /// How often the leader records in the state what peers have acknowledged.
 const RECORD_INTERVAL: Duration = Duration::from_secs(1);
@@ -172,7 +172,8 @@ impl LoopContext {
                     }
                 }
             }
-            // This peer's row may arrive later with the log, or be changed by a command that is still in progress.
+            // Checks again later, because this peer's row may still arrive with the log, or be changed by a command that is
+            // in progress.
             let _ = tokio::time::timeout(ADDRESS_LOOK_INTERVAL, committed.recv()).await;
             tokio::time::sleep(RETRY_PAUSE).await;
         }
@@ -295,7 +296,7 @@ impl LoopContext {
         self.stopped.send_replace(Some(stopped));
     }
 
-    /// Returns once another peer has said that this one lacks entries that it had acknowledged. One peer is enough,
+    /// Returns once another peer has reported that this one lacks entries that it had acknowledged. One peer is enough,
     /// because the record is part of the replicated state.
     async fn reported_lost_entries(&self) -> String {
         let mut forgot = self.forgot.clone();

@@ -5,8 +5,9 @@
 //! like any other entries when it starts. So after an interruption the peer is either as before or recovered. The other
 //! peers are refused like any removed peer.
 //!
-//! If the log is damaged, its readable entries after the checkpoint are copied to a new log first. That one takes the
-//! place of the old one only with the entries above, because a peer that may have lost a vote must not vote among others.
+//! If the log is damaged, its readable entries after the checkpoint are copied to a new log first. The new log replaces the
+//! old one only after the entries above were appended to it, because a peer that may have lost a vote must not vote together
+//! with other peers.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -131,7 +132,7 @@ async fn salvage(dir: &Path) -> Result<(Arc<Wal>, Store, LogDamage), Error> {
             store.install(own, read_state).await?;
             store
         }
-        // Without a checkpoint, the entries from the first one on may still be there.
+        // Continues even without a checkpoint, because the log may still have all entries from the first one on.
         Opened::Ready(store) | Opened::NeedsSnapshot { store, .. } => store,
     };
     let applied = store.load(|_, _, applied| Ok(applied.clone())).await?;
@@ -174,10 +175,10 @@ fn nobody(dir: &Path) -> Error {
 /// Locks the data directory of a stopped peer.
 fn lock(dir: &Path) -> Result<DataDir, Error> {
     if !dir.is_dir() {
-        // [`DataDir::open`] would create the directory.
+        // Checks this first, because [`DataDir::open`] would create the directory.
         return Err(nobody(dir));
     }
-    // If root wrote files here, the peer itself could not read them.
+    // Refuses to run as another user than the owner. If root wrote files here, the peer itself could not read them.
     let owned = dir.join("identity").metadata().or_else(|_| dir.metadata());
     let owner = owned.map_or(0, |metadata| metadata.uid());
     if owner != rustix::process::geteuid().as_raw() {
@@ -266,7 +267,8 @@ impl StoppedPeer {
         let mut records = vec![Record::Membership(membership.into())];
         let others = survivor.peers.iter().map(|(peer, _)| *peer).filter(|peer| *peer != own);
         let vote = Command::SetPeerRole { peer: own, role: PeerRole::Voter };
-        // The others may have told it of keys whose entries it lacks.
+        // The newest key is taken from the keyring, because this peer may have received keys from the others whose entries
+        // it lacks.
         let alone = Command::GoOnAlone {
             newest_key: self.data.keyring()?.newest(),
             wall: rscaler_handle::wall_clock(),
@@ -280,7 +282,8 @@ impl StoppedPeer {
         let entries = (self.last.index + 1..).zip(records);
         let entries = entries.map(|(index, record)| (LogPosition { term, index }, record));
         if self.wal.state().next_index() <= self.last.index {
-            // The checkpoint is ahead of the log, as after a conversion or a power failure. The log must not have a hole.
+            // The checkpoint is ahead of the log, as after a conversion or a power failure. Purging makes the log begin
+            // after it, so that the new entries leave no hole.
             self.wal.purge(self.last).map_err(log_write_error)?;
         }
         synced(|done| self.wal.save_vote(Vote { term, committed: false, peer: own.0 }, done)).await?;

@@ -270,8 +270,8 @@ async fn save_first_state(
     let membership =
         MembershipRecord { voters: vec![[peer.0].into()], peers: [(peer.0, setup.addr.clone())].into() };
     let applied = Applied { position, membership: StoredMembership { position, membership } };
-    // A checkpoint is not enough: Raft would go back to the snapshot that was installed, which has the position and
-    // members of the old control plane.
+    // Makes a new snapshot. With only a checkpoint, Raft would go back to the snapshot that was installed, which has the
+    // position and members of the old control plane.
     store
         .begin_snapshot(move || Changes { drain: Box::new(move || Ok(state.drain())), applied, log_bytes: 0 })
         .await?

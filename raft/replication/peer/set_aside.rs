@@ -1,6 +1,7 @@
 //! Moves the data of a peer into a subdirectory of its data directory, so that it can join another control plane.
 //!
-//! The identity moves first, and that decides. The next start moves the rest, so a crash in between does no harm.
+//! The identity is moved first, and from then on the directory belongs to no peer. The next start moves the rest, so a crash
+//! in between does no harm.
 
 use std::fs;
 use std::io;
@@ -9,14 +10,14 @@ use std::path::Path;
 use crate::engine::identity::{DataDir, Error, create_private_dir};
 use rscaler_util::durable;
 
-/// Has the data that was set aside last.
+/// The name of the subdirectory with the data that was set aside last.
 pub const DIR: &str = "set-aside";
 const PARTIAL: &str = "set-aside.partial";
 const IDENTITY: &str = "identity";
 /// The files of a peer that are neither its log nor its state.
 const FILES: [&str; 3] = ["keyring", "neighbours", "tls/peer.key"];
 
-/// Lets the directory of a peer that has stopped belong to no peer.
+/// Moves the identity of a stopped peer aside, so that its directory belongs to no peer.
 ///
 /// # Errors
 /// [`Error`].
@@ -46,7 +47,7 @@ pub(super) fn finish(data: &DataDir) -> Result<(), Error> {
     durable::rename(&partial, &whole).map_err(failed(&partial))
 }
 
-/// The log may be on another disk.
+/// Moves a file or a directory. Copies and deletes it if it is on another disk, as the log may be.
 fn move_to(from: &Path, to: &Path) -> io::Result<()> {
     to.parent().map_or(Ok(()), fs::create_dir_all)?;
     match fs::rename(from, to) {

@@ -53,7 +53,7 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
     let fatal = Fatal::new();
     let (wal, opened) = open_store(&data, expected, fatal.clone()).await?;
     if expected == Expected::Nothing {
-        // Not earlier: a directory with an identity must have a log.
+        // Saves the identity only now that the log exists, because a directory with an identity must have a log.
         data.save_identity(&identity)?;
     }
     let space = Arc::new(SpaceWatch::new(data.path(), config.space_threshold_bytes)?);
@@ -73,7 +73,8 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
     let links = Links::new(Arc::clone(&dialer));
 
     let (store, needs_snapshot) = match opened {
-        // Its log is empty until its first start, so it seems to continue from an empty state.
+        // A restored peer must have a checkpoint. Its log is empty until its first start, so the store takes a lost state
+        // for a new one.
         Opened::Ready(store) if identity.origin == Origin::Restore && *store.checkpointed().borrow() == 0 => {
             let advice = "the restored state is damaged or missing: restore the backup again, into an empty data directory";
             return Err(Error::Recovery(advice.to_string()));
@@ -96,7 +97,7 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
         warn!(reason, "this peer needs a snapshot to start: one of another peer, or else its own");
         let index = wal.state().purged.map_or(0, |purged| purged.index);
         let snapshot = fetch_snapshot(&snapshots, &links, &neighbours, index).await;
-        // Its own comes last, because whatever has damaged the state may have damaged that, too.
+        // Uses its own snapshot only if no peer sent one, because whatever has damaged the state may have damaged that, too.
         let snapshot = snapshot.or_else(|last| store.current_snapshot().ok_or(last));
         let snapshot = snapshot.map_err(|last| Error::NoSnapshot { reason, last: last.to_string() })?;
         machine.install(snapshot).await?;

@@ -6,7 +6,8 @@ use super::codec::{unzigzag, zigzag};
 pub(crate) const CHUNK: usize = 32;
 /// This quotient marks a residual that is too large and written in full after the remainders.
 pub(crate) const ESCAPE: u64 = 16;
-/// Stands for the predictor if the column continues with the same step, so that there are no residuals to write.
+/// This value in the place of the predictor means that the column continues with the same step, so there are no residuals to
+/// write.
 pub(crate) const STEADY: u8 = 3;
 
 const PREDICT_SAME_STEP: u8 = 2;

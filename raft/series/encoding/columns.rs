@@ -95,7 +95,8 @@ pub(super) fn column<T: pco::data_types::Number + Default>(
 ) -> Result<Vec<T>, Bad> {
     let bad = |_| Bad("pco does not decode a column");
     let (file, chunk) = FileDecompressor::new(reader.bytes()?).map_err(bad)?;
-    // pco would allocate a dictionary with the length that the bytes claim, up to 128 MiB, before it reads it.
+    // Refuses dictionaries before pco sees them. It would allocate the length that the bytes claim, up to 128 MiB, before it
+    // reads one.
     if chunk.get(CHUNK_MODE_AT).is_none_or(|byte| byte & 15 > CHUNK_MODE_MAX) {
         return Err(Bad("a column is coded in a way that is never written"));
     }
@@ -335,7 +336,7 @@ pub(crate) fn visit_minima(block: &Opened<'_>, take: &mut dyn FnMut(i64, f64)) -
     let mut reader = Reader::new(columns);
     let _counts = reader.bytes()?;
     let minima = values(&mut reader, count)?;
-    // A rollup of nothing but stale markers has the minimum 0.
+    // Decodes the counts only if a minimum is 0, because a rollup without samples (only stale markers) has that minimum.
     let counts: Vec<u32> =
         if minima.contains(&0.0) { column(&mut Reader::new(columns), count)? } else { Vec::new() };
     for (at, (start, min)) in starts.into_iter().zip(minima).enumerate() {

@@ -15,7 +15,7 @@ pub fn put<const N: usize>(out: &mut Vec<u8>, before: &[i64; N], now: &[i64; N])
     }
 }
 
-/// Takes a record from `bytes`, and changes the record before it into that one. `None` at the end.
+/// Reads the next record from `bytes` into `record`, which must hold the record before it. Returns `None` at the end.
 #[inline]
 pub fn take<const N: usize>(bytes: &mut &[u8], record: &mut [i64; N]) -> Option<()> {
     let mut reader = Reader::new(bytes);

@@ -3,7 +3,8 @@
 //! ```text
 //! flags | ms from the start to the first sample | ms from the last sample to the end | other values | increases
 //! ```
-//! The first and last value of a counter are its least and greatest, which the flags tell. So only gauges have other values.
+//! If the first or the last value equals the rollup's minimum or maximum, only a flag records that. This is so for a counter
+//! that was not reset, so mostly gauges have other values.
 
 use super::codec::{Bad, Reader};
 use super::columns::{self, column, put_column};
@@ -13,7 +14,7 @@ use crate::{Edges, Rollup};
 const HAS_EDGES: u32 = 1;
 const HAS_ENDED: u32 = 2;
 const HAS_RESETS: u32 = 4;
-/// Two bits each tell where the first and the last value are.
+/// Two bits each record whether the first and the last value is the minimum, the maximum or another value.
 const FIRST_SHIFT: u32 = 3;
 const LAST_SHIFT: u32 = 5;
 const IS_OTHER: u32 = 0;

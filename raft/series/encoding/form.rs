@@ -6,7 +6,7 @@ use super::codec::Bad;
 const MAGIC: f64 = 6_755_399_441_055_744.0;
 const INTEGER_MAX: f64 = (1u64 << 51) as f64;
 const POWERS: [f64; 10] = [1.0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9];
-/// Stands for `decimals` if the integers are the bits of the floats.
+/// This value of `decimals` means that the integers are the bits of the floats.
 const BITS: u8 = 15;
 
 /// How integers represent values: `value = (integer << shift) / 10^decimals`. If `decimals` is [`BITS`], `integer << shift`

@@ -51,7 +51,7 @@ pub fn write_set(metric: &str, others: &mut [(&str, &str)], out: &mut String) {
     Labels::pack(others, out);
 }
 
-/// The same for labels that are packed already.
+/// Like [`write_set`], for labels that are packed already.
 pub fn write_packed_set(metric: &str, others: LabelsRef<'_>, out: &mut String) {
     out.push_str(metric);
     out.push(MARK);
@@ -128,7 +128,8 @@ impl SeriesStore {
         self.dictionary.labelled().targets_from(from)
     }
 
-    /// The series of a target with their label sets: those of one metric, or all. It looks at all of the target, and sorts them.
+    /// The series of a target with their label sets, sorted by these. `metric` selects one metric, and `after` skips the
+    /// sets up to that one. The cost depends on the number of all series of the target.
     pub fn of_target(
         &self,
         target: &Target,

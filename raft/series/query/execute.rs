@@ -90,7 +90,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// A rollup becomes one point.
+    /// Executes a query without a step. Each sample and each rollup becomes one point.
     fn as_they_are(&mut self) -> Result<(), Error> {
         let plan = self.plan;
         let mut earlier = 0;
@@ -120,7 +120,7 @@ impl Run<'_> {
     }
 }
 
-/// What a rollup adds to a cell.
+/// The value that a rollup adds to a cell.
 fn value_of(agg: Agg, rollup: &Rollup, edges: Option<Edges>) -> f64 {
     match agg {
         Agg::Min => rollup.min,
@@ -191,7 +191,8 @@ impl Steps<'_> {
         let mut at = 0;
         let mut end = i64::MIN;
         while let Some(&time) = times.first() {
-            // Most samples are in the next step, and a division takes longer than adding them up.
+            // Tries the next step before it divides. Most samples are in that step, and a division takes longer than adding
+            // them up.
             at = if time < end + self.step { at + 1 } else { self.position(time) };
             end = self.plan.from + (at as i64 + 1) * self.step;
             let length = times.iter().position(|&time| time >= end).unwrap_or(times.len());

@@ -265,7 +265,7 @@ impl SeriesStore {
                 sources.push(Source { what: What::Sealed(sealed.clone()), from, to });
             }
         }
-        // Blocks may be stored out of order, so a head without a block may be between blocks.
+        // Sorts the raw sources by time. Blocks may be stored out of order, so a head without a block may be between blocks.
         let raw = sources.partition_point(|source| source.what.is_rolled_up());
         sources[raw..].sort_by_key(|source| source.what.start());
         if series.head.count() > 0 && series.head.first() < to && series.last >= from {

@@ -23,7 +23,7 @@ impl SeriesStore {
         self.holds_raw(id, from.max(self.raw_since()), to)
     }
 
-    /// The same, with those whose retention is over.
+    /// Like [`SeriesStore::may_have_raw`], but includes samples whose retention is over.
     fn holds_raw(&self, id: SeriesId, from: i64, to: i64) -> bool {
         let Some(series) = self.series(id).filter(|series| from <= to && series.last >= from) else {
             return false;
@@ -68,7 +68,8 @@ impl SeriesStore {
     /// Plans to read the raw samples of a series in `from..=to`. Copies its head, which takes about 1 µs.
     pub fn plan_raw(&self, id: SeriesId, from: i64, to: i64) -> RawPlan {
         let Some(series) = self.series(id) else { return RawPlan::default() };
-        // Peers delete expired blocks at their own pace, and must answer the same meanwhile.
+        // Leaves out expired samples even if they are still stored. Peers delete them at their own pace, and must give the
+        // same answer meanwhile.
         let from = from.max(self.raw_since());
         let to = to.saturating_add(1);
         let blocks = series.blocks.of(Resolution::Raw).filter(|block| block.start < to && block.end >= from);
@@ -77,7 +78,7 @@ impl SeriesStore {
         let sealing = self.sealing.get(&id).into_iter().flatten().map(|(sealed, _)| sealed);
         let sealing = sealing.filter(|block| block.id.start < to && block.end >= from);
         parts.extend(sealing.map(|block| (What::Sealed(block.clone()), block.end)));
-        // Blocks may be stored out of order, so a head without a block may be between blocks.
+        // Sorts the parts by time. Blocks may be stored out of order, so a head without a block may be between blocks.
         parts.sort_by_key(|(what, _)| what.start());
         if series.head.count() > 0 && series.head.first() < to && series.last >= from {
             parts.push((What::Head(series.head.clone()), series.last));
@@ -98,10 +99,10 @@ impl SeriesStore {
 pub fn plan_coarsest(store: &SeriesStore, id: SeriesId, from: i64, to: i64, width_ms: i64) -> RawPlan {
     let Some(series) = store.series(id) else { return RawPlan::default() };
     let fitting = Resolution::ALL.into_iter().rfind(|resolution| resolution.width_ms() <= width_ms);
-    // The rollup in which `from` lies begins earlier.
+    // Extends the range to a full hour, because the rollup that contains `from` begins earlier.
     let range = (Resolution::Hour.cut(from.max(0)), to.saturating_add(1));
     let mut sources = store.sources(id, series, range, fitting.unwrap_or(Resolution::Raw), &mut 0);
-    // Without rollups, peers delete expired blocks at their own pace.
+    // If the series has no rollups, its expired samples are left out, because peers delete them at their own pace.
     let raw_from = if store.rolls_up(id) { from } else { from.max(store.raw_since()) };
     for source in sources.iter_mut().filter(|source| !source.what.is_rolled_up()) {
         source.from = source.from.max(raw_from);
@@ -197,7 +198,8 @@ impl Source {
         Ok(within.decoded)
     }
 
-    /// Passes on its rollups, each with its width in ms. Edges take as long again to decode. Returns how many were decoded.
+    /// Passes on its rollups, each with its width in ms. Returns how many were decoded. Edges are decoded only if
+    /// `wants_edges`, because they double the time.
     pub(super) fn read_rollups(
         &self,
         blocks: &dyn BlockSource,

@@ -1,5 +1,5 @@
-//! Series that have ended count for no quota, and keep their samples. But they take memory, so they give way before the store is
-//! full: the fuller it is, the sooner.
+//! Series that have ended count for no quota, and keep their samples. But they take memory, so they are removed before the
+//! store is full. The fuller the store is, the sooner they are removed.
 
 use rscaler_labels::is_stale;
 
@@ -7,7 +7,8 @@ use super::{MEMORY_MAX, Quotas, SILENT_MS};
 use crate::record::Series;
 use crate::{At, Resolution, SeriesId, SeriesStore};
 
-/// A series that is gone for good, such as one of a deleted counter, gives way after this time.
+/// If room is needed, a series that has ended for good, such as one of a deleted counter, is removed after this time without
+/// a sample.
 const GONE_MS: i64 = 120_000;
 const HOUR_MS: i64 = 3_600_000;
 
@@ -30,7 +31,7 @@ impl SeriesStore {
         self.reserved = reserved;
     }
 
-    /// Whether a series has to be removed before its retention ends. `is_deleted` tells of a counter that it is gone.
+    /// Whether a series has to be removed before its retention ends. `is_deleted` returns whether a counter was deleted.
     pub(crate) fn must_give_way(
         &self,
         at: At,

@@ -1,7 +1,8 @@
 //! The memory that is reserved for the index of blocks.
 //!
-//! Peers merge and delete blocks at their own pace, so a quota can't count them. And they come long after their series, when it is
-//! too late to refuse it. So each series reserves what it will need once its retention is full.
+//! Each series reserves the memory that it will need once its retention is full. A quota can't count the actual blocks,
+//! because peers merge and delete them at their own pace. Blocks also appear long after their series was created, when it is
+//! too late to refuse it.
 //!
 //! Raw samples count for a year at most. Earlier releases had no such quota, and a small fleet that keeps them for ten years must
 //! still get new series.
@@ -16,11 +17,11 @@ use crate::store::LABELLED_TAIL_SAMPLES;
 /// The most memory that series may reserve for the index of their blocks, in bytes.
 pub const INDEX_MAX: u64 = 3 << 30;
 
-/// What a block takes in its series and in the storage's catalog.
+/// The memory that one block takes in its series and in the storage's catalog, in bytes.
 const BLOCK_BYTES: u64 = 44;
 const DAY_S: u64 = 86_400;
 const YEAR_S: u64 = 365 * DAY_S;
-/// The interval of a series that was not sealed yet.
+/// The interval that is assumed for a series that was not sealed yet.
 const USUAL_INTERVAL_MS: i64 = 15_000;
 
 /// Sums over the series that count for quotas.
@@ -36,7 +37,7 @@ impl Reserved {
         self.change(series, u64::wrapping_add);
     }
 
-    /// The series must be as it was when it was added.
+    /// Takes back the reservation of a series, which must be unchanged since it was added.
     pub(crate) fn remove(&mut self, series: &Series) {
         self.change(series, u64::wrapping_sub);
     }
@@ -49,14 +50,16 @@ impl Reserved {
         }
     }
 
-    /// The numbers follow the merges in `due`: up to 12 raw blocks and about 12 of rollups wait for one, and merged rollups cover
-    /// 7 and 84 days. They decide which series are created, so they are a format.
+    /// The reserved memory for this retention, in bytes. The numbers follow the merges in `due`: up to 12 raw blocks and
+    /// about 12 blocks of rollups wait for a merge, and merged rollups cover 7 and 84 days. They decide which series are
+    /// created, so they must be the same in all releases.
     pub(crate) fn bytes(&self, kept: &Retention) -> u64 {
         let merged = self.raw_blocks_a_year * kept.raw.as_secs().min(YEAR_S) / YEAR_S;
         (12 * self.series + merged + rollup_blocks(kept) * self.with_rollups) * BLOCK_BYTES
     }
 
-    /// Series with labels reserve nothing for their rollups, because as many must fit as before they had any.
+    /// The memory for the rollups of series with labels, in bytes. It is not reserved, so that as many of these series fit
+    /// as in releases that did not roll them up.
     pub(crate) fn unreserved_bytes(&self, kept: &Retention) -> u64 {
         (self.series - self.with_rollups) * rollup_blocks(kept) * BLOCK_BYTES
     }
@@ -68,7 +71,8 @@ fn rollup_blocks(kept: &Retention) -> u64 {
     12 + five_minutes / (7 * DAY_S) + seconds(kept.hour).max(five_minutes) / (84 * DAY_S)
 }
 
-/// A merged block has 8,640 samples, or three days. The interval is that of the last sealed samples, which all peers have.
+/// Estimates how many raw blocks a series gets in a year. A merged block has 8,640 samples, or at most three days. The
+/// interval is taken from the last sealed samples, which are the same on all peers.
 fn raw_blocks_a_year(series: &Series) -> u64 {
     let mut tail = Samples::default();
     let _ = series.tail.packed().unpack(&mut Vec::new(), &mut tail);

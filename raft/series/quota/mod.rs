@@ -28,11 +28,11 @@ pub const SILENT_MS: i64 = 24 * 3_600_000;
 /// Which rules the store follows. All peers must change them at the same entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Rules {
-    /// [`Quotas::default`] holds strictly.
+    /// [`Quotas::default`] applies, and no quota may be exceeded.
     #[default]
     First,
-    /// There may be [`SERIES_MAX`] series. Counters and clients may exceed their quotas while the store is less than three quarters
-    /// full. Series reserve their index for this retention, and are all sealed apart.
+    /// There may be [`SERIES_MAX`] series. Counters and clients may exceed their quotas while the store is less than three
+    /// quarters full. Series reserve their index for this retention, and their heads are sealed at different times.
     Large(Retention),
 }
 
@@ -150,7 +150,7 @@ impl Quotas {
 }
 
 impl SeriesStore {
-    /// Sets the rules. They are not stored, so this comes before each entry.
+    /// Sets the rules. They are not stored, so this must be called before each log entry is applied.
     pub fn follow(&mut self, rules: Rules) {
         self.rules = rules;
     }
@@ -173,7 +173,7 @@ impl SeriesStore {
     }
 
     /// From now on only live series count for quotas: there may be `all`, and a counter or a client may have `per_node` on a
-    /// node. This is not stored, so it comes before each entry once all peers know it.
+    /// node. This setting is not stored, so once all peers support it, it must be called before each log entry is applied.
     pub fn limit_live_series(&mut self, all: usize, per_node: usize) {
         if self.settings.replace(Settings { all, per_node }).is_none() {
             self.dictionary.ids().collect::<Vec<_>>().into_iter().for_each(|id| self.recount(id));
@@ -190,7 +190,7 @@ impl SeriesStore {
         self.grown(MEMORY_MAX)
     }
 
-    /// The same for [`INDEX_MAX`].
+    /// [`INDEX_MAX`], or more if there may be more series than [`SERIES_MAX`].
     pub fn index_max(&self) -> u64 {
         self.grown(INDEX_MAX)
     }
@@ -216,7 +216,7 @@ impl SeriesStore {
         self.index_bytes_under(&self.rules)
     }
 
-    /// The same if the store followed other rules.
+    /// Like [`SeriesStore::index_reserved_bytes`], if the store followed these rules.
     pub fn index_bytes_under(&self, rules: &Rules) -> u64 {
         match rules {
             Rules::First => 0,
@@ -232,13 +232,14 @@ impl SeriesStore {
         }
     }
 
-    /// Whether counters and clients may exceed their quotas, if that ends at so many 64ths of each limit. Heads count as three
-    /// quarters full, the most for series that began together. So borrowed series never grow until others have to give way.
+    /// Whether counters and clients may exceed their quotas, which is so while the store uses less than this many 64ths of
+    /// each limit. All heads are counted as three quarters full, which is the most for series that began together. So the
+    /// series beyond a quota never take so much memory later that others have to be removed.
     fn lends(&self, sixty_fourths: u64) -> bool {
         let counted = self.dictionary.counted() as u64;
         let all = self.dictionary.len() as u64;
         let heads = self.memory_with(counted * u64::from(SEAL_SAMPLES / 4 * 3)) - self.memory_with(0);
-        // Series that do not count will give way.
+        // Leaves out the series that count for no quota, because they are removed when room is needed.
         let names = if self.settings.is_some() {
             self.memory_with(0) * counted / all.max(1)
         } else {
@@ -252,10 +253,12 @@ impl SeriesStore {
         self.rules != Rules::First && limits.iter().all(|(used, max)| used * 64 < max * sixty_fourths)
     }
 
-    /// What limits a series beside its node and its client: the quota, how many series count for it, and how many may.
+    /// The limit that applies to a series besides those of its node and its client: the quota, how many series count for it,
+    /// and how many may.
     fn common_share(&self, counter: &str, client: Option<&str>) -> (QuotaExceeded, usize, usize) {
         let quotas = self.quotas();
-        // Agents share one counter, and what one of them has borrowed must not count against the others.
+        // Pushed series are not limited by their counter. Agents share one counter, and the series that one of them has
+        // beyond its quota must not count against the others.
         if client.is_some() && self.rules != Rules::First {
             return (QuotaExceeded::Pushed, self.dictionary.counted(), quotas.all - quotas.all / 8);
         }
@@ -276,11 +279,12 @@ impl SeriesStore {
         let is_lending = self.lends(48);
         let dictionary = &self.dictionary;
         let mut quotas = self.quotas();
-        // The shares of a node are halves of halves.
+        // A client may have half of what clients may have on a node, which is half of the node's quota. So a quota of four
+        // times the setting lets one client reach the setting.
         if is_lending && self.settings.is_some() && self.quotas.is_none() {
             quotas.node = 4 * self.per_node_max();
         }
-        // `up` is what tells that a target is in trouble.
+        // A collected `up` series may exceed the total a little, because it shows that a target is failing.
         let reserve = if is_up && client.is_none() { quotas.all / 64 } else { 0 };
         if dictionary.present() >= quotas.all + reserve || dictionary.next() == u32::MAX {
             return Err(QuotaExceeded::All);
@@ -289,7 +293,8 @@ impl SeriesStore {
             return Err(QuotaExceeded::Memory);
         }
         let (has, left) = quotas.share_of_node(dictionary, counter, node, client);
-        // With `up`, clients must not take the room of what peers collect.
+        // `up` is exempt from the node's share. If a client pushes it, the exemption is limited, so that room is left for
+        // series that peers collect.
         let is_exempt =
             is_up && (client.is_none() || dictionary.counted_of_node(node) < quotas.node / 16 * 9);
         if has >= left.min(self.per_node_max()) && !is_exempt {

@@ -6,7 +6,8 @@ use rscaler_labels::is_stale;
 use super::Rollup;
 use crate::block::sample_hash;
 
-/// An increase keeps 24 of its 52 bits. For a gauge it means nothing, and should take little space.
+/// An increase is rounded to 24 of its 52 bits, so that it takes little space. Gauges have an increase too, although it
+/// means nothing for them.
 const INCREASE_BITS_DROPPED: u32 = 28;
 
 /// The ends of a [`Rollup`]. Rollups of earlier releases have none.
@@ -55,7 +56,7 @@ fn round_increase(increase: f64) -> f64 {
     if increase.is_nan() { f64::NAN } else { rounded }
 }
 
-/// What is added to a period.
+/// A sample or a finer rollup that is added to a period.
 enum Part {
     Known(Edges),
     /// Samples of which only the rollup is known.

@@ -81,7 +81,8 @@ fn of_parts(parts: impl Iterator<Item = Rollup>, sums: &[f64], width: i64) -> Ve
             }
         }
     }
-    // Processors differ in the bits of a NaN that they compute, and peers compare blocks by their bits.
+    // Replaces each NaN sum by the standard NaN. Processors differ in the bits of a NaN that they compute, and peers compare
+    // blocks by their bits.
     out.iter_mut().filter(|rollup| rollup.sum.is_nan()).for_each(|rollup| rollup.sum = f64::NAN);
     out
 }

@@ -1,7 +1,7 @@
 //! Finds peers that are not at their recorded addresses.
 //!
-//! Addresses are recorded through the log, so a peer that lags has old ones, and if most peers have moved, nobody can
-//! record the new ones. A key identifies a peer, so any address may be tried: the one that the peer has told, those at
+//! Addresses are recorded through the log, so a peer that lags has old ones, and if most peers have moved, nobody can record
+//! the new ones. A key identifies a peer, so it is safe to try any address: the one that the peer has announced, those at
 //! which others reach it, and those that the operator has given.
 
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub(super) async fn run(engine: Arc<RaftEngine>) {
 }
 
 impl RaftEngine {
-    /// Sets the address that this peer tells to others who may not know it.
+    /// Sets the address that this peer announces to peers that may not know it.
     pub fn advertise(&self, addr: &str) {
         self.addresses.lock().own = Some(addr.to_string());
     }
@@ -66,7 +66,7 @@ impl RaftEngine {
         neighbours
     }
 
-    /// Tells this peer's address to all if it has moved, and otherwise to those that reach no leader.
+    /// Sends this peer's address to all live peers if it has moved, and otherwise to those that reach no leader.
     async fn announce_address(&self) {
         let Some(addr) = self.addresses.lock().own.clone() else { return };
         let has_moved = self.recorded_address(self.local).is_some_and(|recorded| recorded != addr);
@@ -77,7 +77,8 @@ impl RaftEngine {
         let links: Vec<_> = recipients.filter_map(|(peer, _)| self.link(*peer, Lane::Control)).collect();
         let request = TellAddress { addr };
         let deadline = Instant::now() + TIMEOUT;
-        // An older peer does not understand it, and one that misses it is told again.
+        // Ignores failures: an older peer does not understand the request, and a peer that misses it gets it again in the
+        // next round.
         join_all(links.iter().map(|link| link.call(GROUP, &request, deadline))).await;
     }
 
@@ -105,7 +106,7 @@ impl RaftEngine {
                 .map(|neighbour| neighbour.addr.clone()),
         );
         candidates.insert(recorded.clone());
-        // Its links try that one themselves.
+        // Skips the address that the peer's links use now, because they keep trying it themselves.
         candidates.remove(self.links.found_at(peer, &recorded).as_deref().unwrap_or(&recorded));
         let deadline = Instant::now() + TIMEOUT;
         let recorded = &recorded;

@@ -1,7 +1,8 @@
 //! How the leader commits proposals.
 //!
-//! Each write to the log wakes all peers and syncs their disks, however small it is. So proposals that are *unhurried*, such as
-//! renewals of sessions and collected samples, wait for the next one that is not. At the latest that is a tick of the replicated clock.
+//! Each write to the log wakes all peers and syncs their disks, however small it is. So proposals that are not urgent, such
+//! as renewals of sessions and collected samples, wait for the next urgent one and share its write. They are called
+//! *unhurried*. At the latest they are written with the next tick of the replicated clock.
 //!
 //! Proposals enter the log in the order of their arrival. Leases rely on that: a renewal must not overtake a tick that waits.
 
@@ -62,7 +63,7 @@ impl RaftEngine {
         if is_alone {
             return written.await;
         }
-        // The others need their answers even if this caller stops waiting.
+        // Writes in a task of its own, because the unhurried proposals need their answers even if this caller stops waiting.
         tokio::spawn(written).await.unwrap_or_else(|_| vec![no_outcome(); count])
     }
 

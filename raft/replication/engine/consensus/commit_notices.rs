@@ -1,8 +1,9 @@
 //! Leaves out a *commit notice*, an append without entries, if the next entries follow at once.
 //!
-//! A client that writes one thing after the other causes two messages to each follower for each write: the entry, and the notice that it
-//! is committed. The next entry follows at once and says that, too. So leaving the notice out saves half of the messages. But it must not
-//! wait if a follower has forwarded a write, because that follower answers its client only after the notice.
+//! A client that writes one thing after the other causes two messages to each follower for each write: the entry, and the
+//! notice that it is committed. The next entry follows at once and carries the commit index, too. So leaving the notice out
+//! saves half of the messages. But a notice is not delayed if a follower has forwarded a write, because that follower
+//! answers its client only after the notice.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,8 +27,9 @@ impl Forwarded {
     }
 }
 
-/// Passes on the requests for one follower. A notice that waits is replaced by any later request, whose answer openraft takes for both.
-/// The first request never waits. So neither do heartbeats, each of which has a stream of its own.
+/// Passes on the requests for one follower. A notice that waits is replaced by any later request, and openraft accepts the
+/// answer to that request for both. The first request of a stream never waits. So heartbeats never wait, because each has a
+/// stream of its own.
 pub(super) fn thin_out<T>(
     requests: impl Stream<Item = T> + Unpin,
     is_notice: fn(&T) -> bool,
@@ -47,9 +49,9 @@ pub(super) fn thin_out<T>(
 
 struct Notices {
     forwarded: Forwarded,
-    /// When the last one was made, unless entries have come since.
+    /// When the last notice was made. `None` if entries have come since.
     last: Option<Instant>,
-    /// Whether entries have followed the last one within [`WAIT_MAX`].
+    /// Whether entries have followed the last notice within [`WAIT_MAX`].
     was_followed: bool,
 }
 

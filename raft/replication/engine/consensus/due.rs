@@ -6,13 +6,16 @@ use rscaler_series::DELETIONS_MAX;
 
 use crate::engine::store::Space;
 
-/// A checkpoint writes about 100 bytes for each series. So it is due later by `checkpoint_bytes` for each so many.
+/// For each this many series, a checkpoint is due only after another `checkpoint_bytes` of the log, because it writes about
+/// 100 bytes for each series.
 const SERIES_A_CHECKPOINT: usize = 1 << 17;
-/// Checkpoints come this many times as often while more blocks wait than one deletes. They take memory and disk until then.
+/// Checkpoints are due this many times as often while more blocks wait for deletion than one checkpoint deletes. Until then
+/// these blocks take memory and disk space.
 const HURRY: u32 = 60;
 /// How often snapshots are made to release deleted blocks while the disk is nearly full.
 const RELEASE_EVERY: Duration = Duration::from_secs(5);
-/// While the disk is nearly full, this fraction of `snapshot_bytes` is worth a small snapshot. Later there may be no room for one.
+/// While the disk is nearly full, a small snapshot is due after `snapshot_bytes` divided by this. Later there may be no room
+/// for one.
 const LOW_SPACE_DIVISOR: u64 = 16;
 
 /// When checkpoints, snapshots and digests are due.
@@ -52,9 +55,10 @@ impl Default for UpkeepConfig {
 pub(super) struct Since {
     pub(super) entries: u64,
     pub(super) bytes: u64,
-    /// The number of series after the last of them.
+    /// The number of series after the last of these entries.
     pub(super) series: usize,
-    /// The number of blocks that waited to be deleted then. Since a snapshot: the most that have waited at once.
+    /// Since a checkpoint: the number of blocks that waited for deletion after the last entry. Since a snapshot: the most
+    /// that have waited at one time.
     pub(super) deletions: usize,
 }
 

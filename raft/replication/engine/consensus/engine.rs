@@ -53,7 +53,8 @@ pub struct RaftEngine {
     pub(super) addresses: Mutex<Addresses>,
     /// Answers questions of other peers that this package only carries.
     pub(super) answerer: OnceLock<Arc<dyn Answerer>>,
-    /// Proposals that wait here, at the leader, for the next write to the log. Each write holds the lock until Raft has it.
+    /// Proposals that wait at the leader for the next write to the log. Each write holds the lock until Raft has taken its
+    /// entries, which keeps the proposals in order.
     pub(super) unhurried: Arc<tokio::sync::Mutex<Unhurried>>,
     pub(super) last_forwarded: Forwarded,
     pub(super) forward: mpsc::Sender<Forward>,
@@ -65,14 +66,14 @@ pub struct RaftEngine {
     pub(super) loops: TaskTracker,
 }
 
-/// Proposals that wait for the next write, with where their results go.
+/// Proposals that wait for the next write, each with the channel for its result.
 pub(super) type Unhurried = Vec<(Payload, oneshot::Sender<Proposed>)>;
 
-/// Addresses that are not recorded.
+/// Addresses of peers that are known besides those in the replicated state.
 #[derive(Default)]
 pub(super) struct Addresses {
     pub(super) own: Option<String>,
-    /// Where the operator says that some peer is.
+    /// The addresses that the operator has given. Any peer may be at any of them.
     pub(super) given: BTreeSet<String>,
     /// The addresses that peers have announced for themselves.
     pub(super) announced: BTreeMap<PeerId, String>,
@@ -218,7 +219,8 @@ impl RaftEngine {
 
     /// The connection to another peer. `None` if its address is not known.
     pub(super) fn link(&self, peer: PeerId, lane: Lane) -> Option<Link> {
-        // A leader that has joined after the last entry here is only known from what it tells.
+        // Falls back to the announced address. That is the only one known for a leader that joined after the last entry that
+        // this peer has.
         let addr = self.recorded_address(peer).or_else(|| self.announced_address(peer))?;
         Some(self.links.get(peer, &addr, lane))
     }

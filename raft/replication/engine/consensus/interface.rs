@@ -75,7 +75,8 @@ impl RaftEngine {
         if bytes > limits::COMMAND_BYTES_MAX {
             return Err(EngineError::Refused(limits::too_large(bytes).message));
         }
-        // Unhurried proposals are few and small, and a tick among them must not be overtaken while it waits for room.
+        // Unhurried proposals take no units, so they never wait here. They are few and small, and a tick among them must not
+        // be overtaken while it waits.
         let units = match batching {
             Batching::Now => u32::try_from(bytes / KIB + 1).unwrap_or(u32::MAX),
             Batching::Unhurried => 0,
@@ -237,7 +238,8 @@ impl Engine for RaftEngine {
                 return Err(EngineError::Unavailable("no leader is known".to_string()));
             };
             let mut result = self.transfer_from(leader, to, deadline).await;
-            // A peer that has just started closes its first connections. To ask twice does no harm.
+            // Asks once more if the answer was lost, because a peer that has just started closes its first connections. A
+            // repeated request does no harm.
             if matches!(result, Err(EngineError::Unknown(_))) && Instant::now() < deadline {
                 result = self.transfer_from(leader, to, deadline).await;
             }

@@ -52,7 +52,8 @@ impl Silent {
     }
 }
 
-/// openraft's core panics, for example, if a leader lacks entries that were committed on this peer.
+/// The reason that is reported if openraft's core has panicked. It panics, for example, if a leader lacks entries that were
+/// committed on this peer.
 const CORE_PANICKED: &str = "its core panicked, see the log. If another peer's disk was replaced by an older copy before this, this peer may be the \
 only one with entries that the others have lost: keep its data directory";
 
@@ -235,7 +236,7 @@ impl RaftEngine {
             .iter()
             .filter(|status| status.pong.term == leadership.term && status.pong.leader.is_none())
             .count();
-        // Without this peer, the next leader needs a majority of its own.
+        // The other live voters must also be a majority without this peer, or the next leader could not be elected.
         cut_off * 2 > alive.len() && alive.len() * 2 > voters.len()
     }
 
@@ -320,12 +321,12 @@ impl RaftEngine {
                 Ok(Pong { refuses: Some(reason), .. }) => {
                     return Err(EngineError::Refused(format!("peer {to} refuses writes: {reason}")));
                 }
-                // If it lacks entries, another peer would be elected.
+                // Waits until it has caught up. If it lacked entries, another peer would be elected.
                 Ok(Pong { last_log, .. }) if last_log < applied && may_wait => {
                     tokio::time::sleep(ANSWER_PAUSE).await
                 }
                 Ok(_) => break,
-                // It may have just restarted, and this peer may not have reconnected yet.
+                // Tries again, because it may have just restarted, and this peer may not have reconnected yet.
                 Err(_) if may_wait => tokio::time::sleep(ANSWER_PAUSE).await,
                 Err(error) => {
                     let why = format!("peer {to} does not answer, so it can't lead: {error}");

@@ -205,8 +205,8 @@ impl RaftNetworkV2<TypeConfig> for Network {
         let input =
             commit_notices::thin_out(input, |request| request.entries.is_empty(), self.forwarded.clone())
                 .boxed();
-        // openraft sends no heartbeat while the last one waits for its answer. A long wait would let the
-        // follower start an election.
+        // Heartbeats get a short timeout. openraft sends no heartbeat while the last one waits for its answer, so a long
+        // wait would let the follower start an election.
         let timeout = if self.is_for_heartbeats { option.hard_ttl() } else { APPEND_TIMEOUT };
         let appends =
             Appends { network: self, timeout, input: Some(input), pending: VecDeque::new(), ended: false };

@@ -64,7 +64,7 @@ async fn ask_leader(consensus: &RaftEngine) -> Vec<Progress> {
 
 impl RaftEngine {
     /// Asks other peers which peers belong to the control plane. It asks the peers in the state here. If that is still
-    /// empty, it asks those that this peer was told of when it joined.
+    /// empty, it asks those that this peer learned of when it joined.
     pub async fn ask_who_belongs(&self, deadline: Instant) -> Vec<Neighbour> {
         let mut asked: Vec<PeerId> = self.replica.read(|state| state.peers().map(|(id, _)| id).collect());
         if asked.is_empty() {

@@ -113,7 +113,8 @@ impl Service for PeerService {
                 Kind::SnapshotOffer => self.snapshot_offer(request).await,
                 Kind::SnapshotPart => self.snapshot_part(request).await,
                 Kind::SnapshotRequest => self.snapshot_request(request).await,
-                // Any failure tells the other peer that it can fetch a snapshot here.
+                // Dropping the request answers it with a failure. From that the converting peer learns that it can fetch a
+                // snapshot here.
                 Kind::Conversion => {}
                 // The server handles these itself.
                 Kind::Hello | Kind::Failure | Kind::Append | Kind::Join | Kind::Challenge => {}

@@ -52,8 +52,8 @@ impl Timers {
             // that have arrived.
             install_snapshot_timeout: 600_000,
             max_in_snapshot_log_to_keep: log_entries_kept,
-            // A peer that lacks committed entries is refused (`crate::engine::network::acknowledged`). It may lack uncommitted
-            // ones.
+            // A peer may have lost uncommitted entries. One that lacks committed entries is refused when it connects
+            // (`crate::engine::network::acknowledged`).
             allow_log_reversion: Some(self.resends_forgotten),
             purge_batch_size: (log_entries_kept / 20).max(1),
             ..super::raft_config()

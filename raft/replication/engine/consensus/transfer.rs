@@ -22,7 +22,8 @@ use crate::engine::store::{BlockKey, Blocks, Error as StoreError, Manifest, Snap
 pub(super) type SnapshotData = SnapshotHandle;
 pub(super) type SnapshotOf = openraft::type_config::alias::SnapshotOf<TypeConfig, SnapshotData>;
 
-/// Stands for no snapshot. A snapshot has at least one entry, so its id is never 0.
+/// The id in a request for a block that belongs to no particular snapshot. A snapshot has at least one entry, so its id is
+/// never 0.
 const OF_NONE: u64 = 0;
 const PARTS_UNDER_WAY_MAX: usize = 8;
 const PARTS_LISTED_MAX: usize = 256;

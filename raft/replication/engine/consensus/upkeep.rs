@@ -19,7 +19,7 @@ use rscaler_handle::shared_state::SharedState;
 const TICK: Duration = Duration::from_secs(1);
 /// How many jobs on samples run before their blocks are stored.
 const JOBS_MAX: usize = 32;
-/// How many rounds of jobs run before other work gets its turn.
+/// How many rounds of jobs run before checkpoints and snapshots are considered again.
 const ROUNDS_MAX: usize = 16;
 
 /// The loop that does this work. The server runs it, and drops it to end it.
@@ -72,7 +72,8 @@ impl Upkeep {
             let now = Instant::now();
             let last_bytes =
                 self.core.store.current_snapshot().map_or(0, |last| last.manifest().file_bytes());
-            // This comes first, because Raft gives up a snapshot while a checkpoint is being written.
+            // The checkpoint comes before the snapshot, because Raft drops a request for a snapshot while a checkpoint is
+            // being written.
             if self.core.config.is_checkpoint_due(&since_checkpoint, now - checkpointed) {
                 checkpointed = now;
                 if self.checkpoint().await.is_err() {

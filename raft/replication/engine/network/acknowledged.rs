@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use rscaler_model::{LogPosition, PeerId};
 
-/// Tells where this peer's log ends, and what the others have acknowledged.
+/// Reports where this peer's log ends, and what the others have acknowledged.
 pub trait Logs: Send + Sync + 'static {
     /// The last entry in this peer's log.
     fn last(&self) -> LogPosition;

@@ -2,8 +2,8 @@
 //! progress.
 //!
 //! There are three connections to each peer, one per [`Lane`], so that a heartbeat never waits behind a batch of
-//! entries or a snapshot. Each request has a deadline; answers may arrive in any order. [`CallError::is_unsent`] tells
-//! requests that were certainly not served from those that may have been.
+//! entries or a snapshot. Each request has a deadline; answers may arrive in any order. [`CallError::is_unsent`]
+//! distinguishes requests that were certainly not served from those that may have been.
 
 mod connection;
 
@@ -237,8 +237,9 @@ impl Link {
         matches!(&*self.shared.state.borrow(), State::Up(connection) if !connection.is_closed())
     }
 
-    /// Whether the peer's process is gone. The system of a process that merely stands still goes on accepting connections for it,
-    /// and a machine that is cut off says nothing.
+    /// Whether the last connections were refused, which means that the peer's process is gone. This is not so for a process
+    /// that is only paused, because its system still accepts connections, nor for a machine that is cut off, because it does
+    /// not answer at all.
     pub fn is_refused(&self) -> bool {
         self.shared.refusals.load(Ordering::Relaxed) >= REFUSALS_MIN
     }

@@ -69,7 +69,7 @@ pub enum Kind {
     ProposeUnhurried = 56,
     /// Asks a peer that converts the data of an earlier release how far its log reaches, and whom it supports.
     Conversion = 57,
-    /// Tells the address at which the sender can be reached.
+    /// Announces the address at which the sender can be reached.
     Address = 58,
     /// Asks to join the control plane. A client that is not a peer can send only this, and [`Kind::Challenge`] before
     /// it.

@@ -103,7 +103,7 @@ impl Error {
     }
 }
 
-/// What a new peer tells about itself.
+/// The details that a new peer sends when it asks to join.
 #[derive(Clone, Debug)]
 pub struct Applicant {
     /// The name it wants.

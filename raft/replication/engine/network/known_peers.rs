@@ -44,8 +44,8 @@ pub struct Keys {
 }
 
 impl Keys {
-    /// The keys for a peer that has not loaded its state yet: of the peers that it was told of when it joined, or knew
-    /// when it stopped.
+    /// The keys for a peer that has not loaded its state yet: of the peers that it learned of when it joined, or knew when
+    /// it stopped.
     pub fn of_neighbours(neighbours: &[Neighbour]) -> Keys {
         Keys { others: neighbours.iter().map(|known| (known.peer, known.key)).collect(), ..Keys::default() }
     }

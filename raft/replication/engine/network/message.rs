@@ -206,7 +206,7 @@ impl Request for AskKeys {
     type Answer = SecretBytes;
 }
 
-/// Tells another peer where the sender listens, because the other one may not have that in its state.
+/// Announces to another peer where the sender listens, because the other one may not have that in its state.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct TellAddress {
     /// `host:port`.

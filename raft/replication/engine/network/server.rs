@@ -222,13 +222,14 @@ impl Shared {
         slot: UnauthenticatedSlot,
     ) -> Result<(), ConnectionError> {
         let handshake_max = self.limits.handshake_max;
-        // Must happen before the other side reads where its log ends.
+        // Notes what the others have acknowledged before the client reads where its own log ends, because it may acknowledge
+        // more entries after that.
         let noted = self.tls.known().acknowledged().noted();
         let secured = tokio::time::timeout(handshake_max, self.secure(tcp));
         let (stream, joins) =
             secured.await.map_err(|_| ConnectionError::HandshakeTimeout(handshake_max))??;
         if joins {
-            // A joining peer counts as a stranger until the connection ends.
+            // A joining peer counts as unauthenticated until the connection ends.
             let ended = self.serve_joiner(stream).await;
             drop(slot);
             return ended;
@@ -310,8 +311,8 @@ impl Shared {
         Ok(message::encode(R::SCHEMA, &answer?)?)
     }
 
-    /// Checks the peer's identity, the versions of the protocol that it speaks and, if this peer can tell already,
-    /// whether it lacks entries that it has acknowledged.
+    /// Checks the peer's identity and the versions of the protocol that it speaks. If this peer has read its log and state
+    /// already, it also checks whether the other one lacks entries that it has acknowledged.
     async fn greet(
         &self,
         mut stream: TlsStream<TcpStream>,

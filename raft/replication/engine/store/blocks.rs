@@ -40,7 +40,7 @@ pub struct Damage {
     pub reads: u64,
     /// Damaged blocks that were replaced by copies from other peers.
     pub replaced: u64,
-    /// Damaged blocks that were given up, because no other peer has them.
+    /// Damaged blocks that were deleted, because no other peer has them.
     pub lost: u64,
 }
 
@@ -49,8 +49,8 @@ impl Blocks {
         Blocks { database, damaged: Arc::default() }
     }
 
-    /// Stores blocks. They are durable before the next checkpoint is; until then the log or their inputs can bring them back. A
-    /// pending deletion of a block with the same id is cancelled.
+    /// Stores blocks. They become durable before the next checkpoint does. Until then they can be made again from the log or
+    /// from the blocks that were merged. A pending deletion of a block with the same id is cancelled.
     ///
     /// # Errors
     /// [`Error::Refused`] if a block is empty or too long. Every other error is fatal.

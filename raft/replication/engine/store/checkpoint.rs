@@ -38,9 +38,9 @@ const FIRST_GENERATION: u32 = 1;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct Generation {
     number: u32,
-    /// The number of parts in sled. Without it, a lost part would go unnoticed.
+    /// The number of parts in sled. It is checked when the rows are read, so that a lost part is noticed.
     parts: u64,
-    /// The oldest first.
+    /// The layers with its measurements, the oldest first.
     layers: Vec<Layer>,
 }
 
@@ -170,7 +170,7 @@ impl Rows {
         self.commit(batch, Record { generation, applied }, puts)
     }
 
-    /// Adds what replaces a row in sled to the batch.
+    /// Adds the changes to the batch that replace a row in sled, or remove it if `value` is `None`.
     fn change(
         &self,
         generation: &mut Generation,
@@ -216,8 +216,9 @@ impl Rows {
             must_move |= is_measurement(&row?.0);
         }
         self.layers.rows(&self.record.generation.layers)?.try_for_each(|row| row.map(drop))?;
-        // Before any file changes, the record must be one that older versions refuse. And it must be durable: if the process was killed
-        // before its sync, a power failure could still bring back the one with the older layers.
+        // Writes the record again before any file changes. It then has the present schema, which older versions refuse. It
+        // is also durable then: if the last process was killed before its sync, a power failure could otherwise bring back
+        // the record with the older layers.
         self.commit(Batch::default(), self.record.clone(), self.puts)?;
         self.layers.keep_only(&self.record.generation.layers)?;
         if !must_move {
@@ -298,7 +299,8 @@ impl Rows {
         let layers = &mut record.generation.layers;
         let total = layers.iter().map(|layer| layer.bytes).sum::<u64>();
         let are_many = layers.len() > LAYERS_MAX;
-        // Finding the garbage means reading everything. A busy peer does that only when the layers are twice as large as their rows were.
+        // A busy peer measures the garbage only when the layers are twice as large as their rows were last time, because
+        // measuring reads all layers.
         let live_before =
             self.measured.as_ref().map(|(_, live)| *live).or(layers.first().map(|first| first.bytes));
         let may_wait = layers.len() < 2 || garbage == Garbage::Much && total < 2 * live_before.unwrap_or(0);

@@ -336,8 +336,8 @@ impl Drop for Database {
         self.shared.slots.close();
         self.shared.wake.notify_one();
         self.shared.run_queued();
-        // A job may have held the last handle, and the thread can't wait for itself. After a failure, sled may never
-        // return from its last flush.
+        // Waits for the thread, with two exceptions. If a job held the last handle, this is the thread itself. And after a
+        // failure, sled may never return from its last flush.
         if let Some(thread) = self.thread.take()
             && thread.thread().id() != std::thread::current().id()
             && self.shared.fatal.reason().is_none()
@@ -438,7 +438,8 @@ impl Worker {
         }
         let spare = self.spare_bytes;
         rows.merge_layers_if_due(garbage, spare, || pulse.beat())?;
-        // Segments are rewritten one by one, the worst first. So it costs little to keep their garbage small.
+        // Segments may have only an eighth as much garbage. That costs little, because they are rewritten one by one, the
+        // worst first.
         self.blocks.compact(|live| garbage.bytes_max(live) / 8 + spare, || pulse.beat())
     }
 }

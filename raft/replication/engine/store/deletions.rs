@@ -11,7 +11,8 @@ use super::BlockKey;
 /// Blocks to be deleted. Series that began together are merged together, so millions may wait for the same snapshot.
 #[derive(Default)]
 pub(super) struct Deletions {
-    /// Each set waits for the pins before its moment, and is not empty.
+    /// The blocks, by the moment of their deletion. A set can be deleted when no pin from before its moment is left. No set
+    /// is empty.
     by_moment: BTreeMap<u64, BTreeSet<BlockKey>>,
 }
 
@@ -28,7 +29,7 @@ impl Deletions {
         }
     }
 
-    /// Keeps a block after all.
+    /// Cancels the deletion of a block.
     pub(super) fn cancel(&mut self, key: &BlockKey) {
         self.by_moment.retain(|_, waiting| {
             waiting.remove(key);

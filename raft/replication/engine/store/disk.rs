@@ -137,7 +137,8 @@ impl Store {
         // A checkpoint may include entries that a majority had synced, but this peer had not. After a power failure
         // they are missing here, and the log continues after the checkpoint.
         let log_begins = if wal.next_index() < next_index { next_index } else { wal.first_index() };
-        // A snapshot that is newer than the state is all that is left, if the log does not continue from the state.
+        // A snapshot that is newer than the state is accepted only if the log does not continue from the state. It is then
+        // the only data that is left.
         let newest = if next_index < log_begins { u64::MAX } else { next_index };
         let snapshots = Snapshots::open(&volume, config.snapshots_dir(), log_begins..=newest, &worker.pins)?;
         let incoming_dir = config.dir.join("incoming");
@@ -290,7 +291,8 @@ impl Store {
                 snapshot::switch(worker, &handle, generation)?;
                 checkpointed.send_replace(handle.manifest().id());
                 snapshots.set_current(snapshot::adopt(worker, &handle, &snapshots)?);
-                // This peer may have merged other blocks than the snapshot's. After a crash both would count.
+                // Deletes the blocks that are not in the snapshot now, and not slowly. This peer may have merged its blocks
+                // differently, and after a crash both sets would be loaded.
                 worker.delete_blocks(usize::MAX);
                 worker.sync_blocks()?;
                 snapshot::remove_if_older(&*worker.volume, &incoming_dir, handle.manifest().id())?;
@@ -368,10 +370,10 @@ fn write_checkpoint(
     let Drain { rows, deletions } = drain()?;
     let next_index = applied.next_index();
     let pulse = worker.pulse_handle();
-    // The rows no longer have the samples of these blocks.
+    // Syncs the blocks first, because the new rows no longer have their samples.
     worker.sync_blocks()?;
     worker.rows.write(rows, applied, worker.blocks.puts, || pulse.beat())?;
-    // Not earlier: after a crash the old rows would still need these blocks.
+    // Queues the deletions only now, because after a crash the old rows would still need these blocks.
     worker.deletions.add(deletions.iter().map(BlockKey::from), &worker.pins);
     checkpointed.send_replace(next_index);
     Ok(())

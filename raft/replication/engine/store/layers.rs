@@ -243,7 +243,7 @@ pub(super) struct Merged(Vec<(Option<Change>, Reader)>);
 impl Merged {
     fn row(&mut self) -> Result<Option<Row>, Error> {
         loop {
-            // Of equal keys this finds the first, which is the newest.
+            // Finds the lowest key. If several layers have it, this is the first of them, which is the newest.
             let keys =
                 self.0.iter().enumerate().filter_map(|(at, (next, _))| Some((order(&next.as_ref()?.0), at)));
             let Some((_, newest)) = keys.min() else { return Ok(None) };

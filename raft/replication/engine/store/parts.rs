@@ -64,7 +64,7 @@ impl<'a> Part<'a> {
     }
 }
 
-/// `key` must have passed [`check_size`].
+/// The key of a part in sled. `key` must have passed [`check_size`].
 pub(super) fn stored_key(generation: u32, key: &[u8], part: u16) -> Vec<u8> {
     [&generation.to_be_bytes()[..], &(key.len() as u16).to_be_bytes(), key, &part.to_be_bytes()].concat()
 }

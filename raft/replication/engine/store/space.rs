@@ -119,13 +119,13 @@ fn reserve_bytes(dir: &Path) -> Result<u64, Error> {
 /// # Errors
 /// [`Error::Io`].
 pub fn enough_bytes(dir: &Path) -> Result<u64, Error> {
-    // The blocks of an older version are copied first.
+    // If the blocks are still in the format of an older version, the start also needs room to copy them.
     let blocks = StoreConfig::new(dir).blocks_dir();
     let to_convert = if are_in_sled(&files::list(&blocks)?) { files::bytes_in(&blocks, "db")? } else { 0 };
     Ok(SpaceWatch::THRESHOLD_BYTES + SpaceWatch::THRESHOLD_BYTES / 8 + reserve_bytes(dir)? + to_convert)
 }
 
-/// How many damaged states lie aside in the data directory `dir`.
+/// How many damaged states were set aside in the data directory `dir`.
 ///
 /// # Errors
 /// [`Error::Io`].
@@ -149,7 +149,7 @@ pub fn make_room(dir: &Path, wanted: u64) -> Result<u64, Error> {
     recover_dir(&System, &config.blocks_dir())?;
     files::remove_file(&config.layers_dir().join(UNFINISHED))?;
     files::remove_dir(&dir.join("incoming"))?;
-    // After damage, the snapshot may be the only copy of the state.
+    // Keeps the snapshots if a state was damaged, because a snapshot may then be the only copy of the state.
     if damaged_states(dir)? == 0 {
         files::remove_dir(&config.snapshots_dir())?;
     }

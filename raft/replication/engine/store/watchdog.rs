@@ -1,12 +1,13 @@
-//! Tells a disk that hangs from a process that was paused.
+//! Distinguishes a disk that hangs from a process that was paused.
 
 use std::time::{Duration, Instant};
 
 /// Measures how long some work has made no progress while this process was running.
 ///
-/// The clock also runs while a virtual machine is paused or moved. Work that was under way then ends right afterwards.
+/// The clock also runs while a virtual machine is paused or moved, and that time must not count. Work that was in progress
+/// then ends right afterwards.
 pub(super) struct Watchdog {
-    /// The usual time between two looks. Of a longer time only this much counts.
+    /// The usual time between two checks. If more time has passed, only this much counts.
     interval: Duration,
     /// The last progress of the work, and when that was last seen.
     seen: Option<(Instant, Instant)>,

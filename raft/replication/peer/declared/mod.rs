@@ -2,8 +2,8 @@
 //!
 //! They use the messages of an ordinary join, with two kinds of tokens that are derived from the secret. A peer that has data
 //! proves the *member's token*, and admits listed addresses with it. A peer without data proves its *empty token*, which
-//! admits nobody. So every answer about a peer's data is authenticated, and no answer never counts as "no data". Nothing of
-//! the secret is stored. [`Newcomer`] decides what a peer without data does.
+//! admits nobody. So every answer about a peer's data is authenticated, and a missing answer never counts as "no data".
+//! Nothing of the secret is stored. [`Newcomer`] decides what a peer without data does.
 
 mod newcomer;
 mod port;
@@ -67,13 +67,14 @@ impl Declaration {
         self.addrs.first().unwrap_or(&self.own)
     }
 
-    /// It does not depend on the list, so that the list can be changed on one peer after the other.
+    /// The token that a peer with data proves. It does not depend on the list, so that the list can be changed on one peer
+    /// after the other.
     pub(super) fn member_token(&self) -> JoinToken {
         JoinToken::of(sha256(&[b"rscaler declared member", &self.secret]))
     }
 
-    /// It depends on the list, because peers with different lists could have different founders. It depends on the address,
-    /// so that one process can't answer for two peers.
+    /// The token that the peer at `addr` proves while it has no data. It depends on the list, because peers with different
+    /// lists could have different founders. It depends on the address, so that one process can't answer for two peers.
     fn empty_token(&self, addr: &str) -> JoinToken {
         let list = self.addrs.iter().map(String::as_str).collect::<Vec<_>>().join(",");
         let place = format!("{addr} of {list}");

@@ -27,8 +27,9 @@ const ASK_PAUSE: Duration = Duration::from_millis(300);
 const ASK_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause after a refusal that only a person can end. A refused join may have cost entries in the log.
 const REFUSED_PAUSE: Duration = Duration::from_secs(10);
-/// The answers of one round are not of the same moment: a peer may join just after its answer, through a peer that loses its
-/// disk just before its own. The next round finds the first of them.
+/// In how many rounds in a row all peers must report that they have no data. One round is not enough, because its answers
+/// are not from the same moment: a peer may join just after its answer, through a peer that loses its disk just before its
+/// own. The next round finds the peer that joined.
 const EMPTY_ROUNDS: u32 = 2;
 
 /// How a newcomer reaches the peer ports of the others.
@@ -54,7 +55,7 @@ pub enum Place {
 #[derive(Debug)]
 pub struct Newcomer {
     declaration: Arc<Declaration>,
-    /// Set while it may be getting a place. It must not say then that it has no data.
+    /// Set while it creates or joins the control plane. During that time it must not answer that it has no data.
     is_taking_place: AtomicBool,
 }
 
@@ -62,12 +63,12 @@ pub struct Newcomer {
 enum Answer {
     Member,
     Empty,
-    /// With the reason, for people.
+    /// It is not known. The text gives the reason, for people.
     Unknown(String),
 }
 
 impl Newcomer {
-    /// It asks nobody yet.
+    /// Creates a newcomer. It asks other peers only in [`Newcomer::find_place`].
     pub fn new(declaration: Arc<Declaration>) -> Newcomer {
         Newcomer { declaration, is_taking_place: AtomicBool::new(false) }
     }
@@ -158,7 +159,7 @@ impl Newcomer {
     }
 }
 
-/// What passes by itself must not sound like a refusal.
+/// Describes an error for the status. A temporary failure is worded so that it does not sound like a refusal.
 fn explain(error: &join::Error) -> String {
     match error {
         join::Error::Failed { addr, failure } if error.is_passing() => {

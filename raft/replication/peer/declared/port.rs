@@ -25,7 +25,8 @@ pub(in crate::peer) async fn find_place(
     applicant: &Applicant,
     status: &watch::Sender<String>,
 ) -> Result<Place, Error> {
-    // It knows no keys, and no peer has the number 0. So only the connections of joining peers succeed.
+    // Sets up TLS without known keys and with the number 0, which no peer has. So only the connections of joining peers
+    // succeed.
     let known = Arc::new(KnownPeers::new(Keys::default()));
     let tls = Arc::new(Tls::new(ControlPlaneId(0), PeerId(0), &applicant.key, known)?);
     let listener = setup.listener.try_clone().and_then(tokio::net::TcpListener::from_std);

@@ -14,7 +14,7 @@ use rscaler_model::secrets::sha256;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What a peer with data and the common secret has said about itself.
+/// What a peer with data and the common secret has proved about itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Probed {
     /// Whether it belongs to another control plane.

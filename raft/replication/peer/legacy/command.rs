@@ -1,4 +1,4 @@
-//! The entries in the log of the first release. As in `model`, types of today stand in where they read the same bytes.
+//! The entries in the log of the first release. As in `model`, today's types are used if they read the same bytes.
 
 use std::collections::BTreeMap;
 

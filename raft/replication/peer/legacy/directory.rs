@@ -31,7 +31,7 @@ const RECORD_KEY: &[u8] = b"\0\0\0\0checkpoint";
 const CACHE_BYTES: u64 = 4 << 20;
 /// How many bytes of the log or of blocks are in memory at a time.
 const BATCH_BYTES: usize = 4 << 20;
-/// The log tells of the progress after this many bytes of blocks.
+/// Progress is logged after this many bytes of blocks.
 const PROGRESS_BYTES: u64 = 256 << 20;
 
 /// The identity of a directory of the first release. `None` for any other directory.
@@ -47,7 +47,7 @@ pub(in crate::peer) fn identity(data: &DataDir) -> Result<Option<Identity>, Erro
     Ok(Some(rscaler_codec::decode(FormatKind::Identity, SCHEMA, &bytes).map_err(store::Error::from)?))
 }
 
-/// The addresses of the peers that a new peer was told of. Its log may not have them yet.
+/// The addresses of the peers that a new peer learned of when it joined. Its log may not have them yet.
 pub(super) fn neighbours(dir: &Path) -> Vec<(PeerId, String)> {
     let bytes = std::fs::read(dir.join("neighbours")).unwrap_or_default();
     rscaler_codec::decode(FormatKind::Identity, SCHEMA, &bytes).unwrap_or_default()
@@ -143,7 +143,7 @@ impl Original {
         copy.finish().map(|()| is_whole)
     }
 
-    /// `None` if it is damaged.
+    /// Reads the bytes of a block. Returns `None` if it is damaged.
     fn block(&self, info: &BlockInfo) -> Result<Option<Arc<[u8]>>, Error> {
         let part = |number: u8| [&b"b"[..], &info.key.0, &[number]].concat();
         let mut stored = Vec::new();
@@ -188,7 +188,7 @@ impl Original {
     }
 }
 
-/// Stores blocks in batches, and tells of the progress. For threads that may block.
+/// Stores blocks in batches, and logs the progress. For threads that may block.
 pub(super) struct BlockCopy<'a> {
     to: &'a Blocks,
     batch: Vec<NewBlock>,

@@ -110,7 +110,7 @@ fn next_step(own: &Ballot, others: &[Ballot], voters: &[BTreeSet<u64>]) -> Step 
     if own.supports.is_none() && has_majority { Step::Win } else { Step::Wait }
 }
 
-/// Says what the election needs, given the ballots of all peers that run, and why the others gave none.
+/// Describes what the election waits for, given the ballots of all peers that run, and why the others gave none.
 fn waiting_for(ballots: &[Ballot], silent: &[String]) -> String {
     let is_silent = |peer: &PeerId| ballots.iter().all(|ballot| ballot.rank.peer != *peer);
     let need = match ballots.iter().filter_map(|ballot| ballot.supports).find(is_silent) {
@@ -148,7 +148,7 @@ impl Election<'_> {
         let mut others: BTreeMap<PeerId, String> = self.neighbours.iter().cloned().chain(members).collect();
         others.remove(&self.identity.peer);
         let keys = others.keys().map(|peer| Ok((*peer, self.keys.fingerprint(*peer)?)));
-        // No peer counts as removed, because this log may lack its admission, and a peer that is told of its removal stops.
+        // No peer counts as removed, because this log may lack its admission, and a peer that is refused as removed stops.
         let known = known_peers::Keys::default().follow(
             keys.collect::<Result<_, Error>>()?,
             PeerId(0),
@@ -249,7 +249,8 @@ impl Election<'_> {
         Ok(store.install(snapshot, |_, _, _| Ok(())).await?)
     }
 
-    /// The ballot of an earlier attempt. It is void if the earlier release has run since.
+    /// This peer's ballot, with the support that it gave in an earlier attempt. That support is dropped if the log has
+    /// changed since, which means that the earlier release has run again.
     fn saved_ballot(&self) -> Result<Ballot, Error> {
         let saved: Option<Ballot> = match std::fs::read(self.setup.data.path().join(BALLOT_FILE)) {
             Ok(bytes) => Some(

@@ -19,7 +19,7 @@ use rscaler_model::{Fingerprint, PeerId};
 
 /// The keyring has kept its schema, although it has lost its last field.
 const KEYRING_SCHEMA: u16 = 1;
-/// What stands before the 32 bytes of an Ed25519 key in PKCS #8 (RFC 8410, section 10.3).
+/// The bytes that precede the 32 bytes of an Ed25519 key in PKCS #8 (RFC 8410, section 10.3).
 const ED25519_PKCS8: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
 
 #[derive(Clone)]

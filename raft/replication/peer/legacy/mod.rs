@@ -52,7 +52,7 @@ pub(super) fn convert(setup: &PeerSetup) -> BoxFuture<'_, Result<(), Error>> {
     convert_with(&setup.data, Some(setup)).boxed()
 }
 
-/// Like [`convert`], for a peer whose data counts whatever the others have.
+/// Like [`convert`], but without an election: this peer's data is used, whatever the others have.
 pub(super) async fn convert_alone(data: &DataDir) -> Result<(), Error> {
     convert_with(data, None).await
 }
@@ -113,7 +113,7 @@ async fn stage(data: &DataDir, identity: &Identity, setup: Option<&PeerSetup>) -
 
 /// What this peer has of the first release, converted.
 struct Staged {
-    /// With the whole log applied. The store has it without the log.
+    /// The state with the whole log applied. The store has only the state of the checkpoint.
     state: State,
     rank: Rank,
     /// The last membership in the log.

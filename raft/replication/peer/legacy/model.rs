@@ -1,4 +1,4 @@
-//! The rows of the first release. A type of today stands in where it still reads the same bytes, which the golden files ensure.
+//! The rows of the first release. Today's type is used if it still reads the same bytes, which the golden files ensure.
 //! The order of fields and variants is the format.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -205,7 +205,7 @@ pub(super) struct Task {
     pub(super) not_before: Elapsed,
     pub(super) deadline: Option<Elapsed>,
     pub(super) cancel_requested: bool,
-    /// No action of that release asked anything.
+    /// Not used, because no action of that release asked for input.
     _awaiting_input: bool,
     pub(super) exit_code: Option<i32>,
     pub(super) reason: Option<String>,
@@ -242,7 +242,7 @@ pub(super) struct Tracked {
 #[derive(Deserialize)]
 pub(super) enum Phase {
     Ok,
-    /// Gaps without data have moved `since`.
+    /// `since` already includes the gaps without data, by which that release moved it forward.
     Pending {
         since: Timestamp,
     },

@@ -16,14 +16,15 @@ use rscaler_model::{
 use rscaler_model::{Conditions, TriggerSource, secrets};
 use rscaler_state::State;
 
-/// The label by which a login or a browser's session tells whether its password or token is still the same.
+/// The label by which a login or a browser's session detects whether its password or token is still the same.
 const MARK_LABEL: &str = "rscaler/password";
 /// No keyring has a key of this number. It marks a credential that still has to be read from a file.
 const FROM_FILE: u32 = 0;
 
 pub(super) struct Converter {
     keyring: Keyring,
-    /// Sealing is random. With these, an object that the log puts again is unchanged, as it was then.
+    /// The values that were sealed so far, here and in `passwords`. Sealing is random, so they are reused. An object that
+    /// the log puts again is then unchanged, as it was in the first release.
     credentials: BTreeMap<(String, String), Sealed>,
     passwords: BTreeMap<(Name, String), PasswordHash>,
     /// Today's marks of tokens, by their old ones.

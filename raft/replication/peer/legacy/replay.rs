@@ -1,7 +1,7 @@
 //! Applies the entries that were only in the log of the first release, at most those of its last 30 seconds.
 //!
-//! Today's state applies them, but each must have the outcome that it had then: clients were told, and later entries name the
-//! runs, tasks and series that earlier ones have created. So where today's rules differ, those of that release decide:
+//! Today's state applies them, but each must have the outcome that it had then: clients got that outcome, and later entries
+//! name the runs, tasks and series that earlier ones have created. So if today's rules differ, those of that release decide:
 //!
 //! - which peer collects a node, and so which samples came too late, is kept in a [`Ledger`];
 //! - no task is given to a peer, because no session has room. A peer's first report shows that it had the task;
@@ -103,7 +103,8 @@ impl Replay {
         };
         if is_client {
             for rejection in rejections {
-                // That release had fewer limits, so it may have accepted this.
+                // Stops the conversion if a limit refused the request. That release had fewer limits, so it may have
+                // accepted it.
                 if let RejectionKind::TooMany | RejectionKind::TooLarge | RejectionKind::Later { .. } =
                     rejection.kind
                 {
@@ -304,7 +305,7 @@ impl Replay {
         }
         self.state.import_attempt(task, attempt, session);
         let report = TaskReport { task, attempt, session, progress };
-        // A report that is refused now was refused then.
+        // Ignores the outcome, because a report that is refused now was also refused by that release.
         let _ = self.apply_today(index, Actor::System, Command::TaskReports(vec![report]));
         Ok(())
     }

@@ -207,7 +207,7 @@ fn run_step(step: old::RunStep, plans: &mut BTreeMap<PlanId, Action>) -> RunStep
         released,
         ended,
         failed,
-        // It counted tasks that never began as failed.
+        // The first release counted tasks that never began as failed.
         unbegun: 0,
         is_inner: false,
         with: Arguments::new(),

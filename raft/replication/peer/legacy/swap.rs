@@ -55,7 +55,8 @@ pub(super) fn finish(dir: &Path) -> Result<(), Error> {
         for path in OBSOLETE.map(|name| dir.join(name)) {
             remove(&path).map_err(failed("delete", &path))?;
         }
-        // This must be durable before the peer runs: the steps above would take back what it has written since.
+        // The rename marks the swap as done. It must be durable before the peer runs, because repeating the steps above
+        // would undo what the peer has written since.
         durable::rename(&staging, &done).map_err(failed("rename", &staging))?;
     }
     remove(&done).map_err(failed("delete", &done))

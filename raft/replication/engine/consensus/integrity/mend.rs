@@ -1,4 +1,5 @@
-//! Replaces damaged blocks of samples on this peer by copies from other peers. A peer that is alone gives them up.
+//! Replaces damaged blocks of samples on this peer by copies from other peers. If no other peer has any data, the damaged
+//! blocks are deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,9 +14,10 @@ use crate::engine::store::{self, BlockKey};
 use rscaler_model::PeerId;
 use rscaler_series::BlockId;
 
-/// How often a segment is read completely, at most. Its damage stays if no other peer has the blocks.
+/// The shortest time between two complete reads of a segment. Without this limit, a segment whose blocks no other peer has
+/// would be read again and again.
 const CHECK_EVERY: Duration = Duration::from_secs(600);
-/// How often, and how many times, Raft is asked for a snapshot. It ignores that while a checkpoint is written.
+/// How often, and how many times, Raft is asked for a snapshot. It ignores the request while a checkpoint is written.
 const ASK_EVERY: Duration = Duration::from_secs(1);
 const ASKED_MAX: u32 = 60;
 
@@ -41,7 +43,8 @@ pub(crate) async fn run(consensus: Arc<RaftEngine>) {
         let found = blocks.damaged().await;
         let mut damaged = BTreeSet::from([found]);
         checked.retain(|_, at| at.elapsed() < CHECK_EVERY);
-        // Nobody else can make a backup then, and each damaged segment would fail one. So all segments are read.
+        // A peer that is alone checks all segments at once. Only it can make backups, and otherwise each damaged segment
+        // would make one more backup fail.
         let is_alone = consensus.is_alone();
         let segment = if is_alone { None } else { blocks.segment_of(&found) };
         if (is_alone || segment.is_some()) && !checked.contains_key(&segment) {
@@ -95,22 +98,23 @@ async fn repair(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, RepairE
     Err(reason)
 }
 
-/// Nothing can bring this block back. If it stayed, it would fail every backup and every query that touches it, and no peer
-/// could join, until its retention ends.
+/// Deletes a damaged block of which no copy exists. If it stayed, every backup and every query that reads it would fail, and
+/// no peer could join, until its retention ends.
 async fn give_up(consensus: &RaftEngine, key: BlockKey) {
     let Ok(id) = BlockId::from_key(&key.0) else { return };
     // A block that was merged or has expired is deleted anyway, and no samples are lost with it.
     if !consensus.replica.read(|state| state.series().is_in_use(&id)) {
         return;
     }
-    // The storage comes first: once the state has forgotten a block, another one with its id may be made.
+    // Deletes it from the storage first, because once the state has forgotten a block, another one with its id may be made.
     if matches!(consensus.snapshots.blocks().give_up(key).await, Ok(true)) {
         consensus.replica.with_state_mut(|state| state.series_mut().forget(&id));
         error!(block = %id, "a block of samples is damaged, and no other peer has it: its samples are lost");
     }
 }
 
-/// The current snapshot, which a joining peer gets, still lists the blocks that were given up.
+/// Makes Raft create a new snapshot, because the current one, which a joining peer would get, still lists the deleted
+/// blocks.
 async fn replace_snapshot(consensus: &RaftEngine) {
     let old = consensus.snapshots.current_id();
     for _ in 0..ASKED_MAX {

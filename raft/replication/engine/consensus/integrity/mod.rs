@@ -1,4 +1,4 @@
-//! Finds and mends differences between this peer's data and that of the others.
+//! Finds and repairs differences between this peer's data and that of the others.
 
 pub(super) mod differences;
 pub(super) mod mend;

@@ -39,7 +39,7 @@ use rscaler_state::{LoadError, State, View};
 /// How many entries, and how many bytes of them, are applied under one lock.
 const BATCH_ENTRIES_MAX: usize = 512;
 const BATCH_BYTES_MAX: usize = 1 << 20;
-/// The size that is added to each entry's content.
+/// The bytes that each entry counts in addition to its content.
 const ENTRY_BYTES: usize = 64;
 const COUNT_BYTES_MAX: usize = 1 << 20;
 /// Larger batches are applied outside the thread that handles heartbeats.
@@ -91,9 +91,10 @@ pub struct SnapshotBuilder {
 
 struct Decoded {
     position: LogPosition,
-    /// Its size without compression, which stands for the work of applying it.
+    /// Its size without compression, which is used as a measure of the work of applying it.
     bytes: usize,
-    /// What it counts towards checkpoints and snapshots. However well it is compressed, that is at least half of `bytes`.
+    /// The bytes that it counts towards the next checkpoint and snapshot: its stored size, but at least half of its
+    /// uncompressed size.
     counted: usize,
     content: Content,
     responder: Option<ApplyResponder<TypeConfig>>,
@@ -106,7 +107,8 @@ enum Content {
 }
 
 impl Content {
-    /// Whether its size says how much work it is. A tick or a sample is small, but may send or fire thousands of alerts.
+    /// Whether applying it is quick if it is small. This is not so for a tick or a sample, which may send or fire thousands
+    /// of alerts.
     fn is_light(&self) -> bool {
         match self {
             Content::Blank | Content::Membership(_) => true,
@@ -274,7 +276,7 @@ struct Run {
 type Replies = Vec<(ApplyResponder<TypeConfig>, Answer)>;
 
 impl Core {
-    /// It is locked while entries are applied.
+    /// Locks the progress. This may wait, because the lock is held while entries are applied.
     fn progress(&self) -> parking_lot::MutexGuard<'_, Progress> {
         rscaler_handle::aside::lock(|time| self.progress.try_lock_for(time), || self.progress.lock())
     }
@@ -363,7 +365,8 @@ impl Core {
         let drain = Box::new(move || match replica.read_view(view) {
             Some(view) => {
                 let mut drain = view.into_drain();
-                // Here on the storage thread, no block can be stored between the choice and the deletion.
+                // These blocks are chosen here on the storage thread, so that no block can be stored between the choice and
+                // the deletion.
                 drain
                     .deletions
                     .extend(replica.with_state_mut(|state| state.series_mut().take_not_made_again()));

@@ -150,7 +150,7 @@ impl Connection {
         CallError::Unreachable(reason.unwrap_or_else(|| "the connection has ended".into()))
     }
 
-    /// The caller no longer waits for this answer.
+    /// Stops waiting for the answer to this request.
     pub(super) fn forget(&self, req: u64) {
         self.waiting.lock().answers.remove(&req);
     }

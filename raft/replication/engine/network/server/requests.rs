@@ -43,8 +43,8 @@ pub trait Service: Send + Sync + 'static {
     fn join(self: Arc<Self>, join: Join) -> BoxFuture<'static, Result<Joined, Failure>>;
 }
 
-/// A request of another peer. If it is dropped without an answer, the other peer is told that the request was
-/// abandoned.
+/// A request of another peer. If it is dropped without an answer, the other peer gets a failure which says that the request
+/// was abandoned.
 pub struct Incoming {
     /// The peer at the other end of the connection.
     pub from: PeerId,

@@ -66,7 +66,7 @@ impl Catalog {
     pub(super) fn unchecked(&self, key: &BlockKey) -> Result<Option<Read>, Error> {
         let entries = self.0.read();
         let Some(slot) = entries.slots.get(key) else { return Ok(None) };
-        // The file can still be read if it is deleted meanwhile.
+        // Clones the file's handle, so that the lock can be released. The file can still be read if it is deleted meanwhile.
         let Some(file) = entries.files.get(&slot.segment).cloned() else {
             return Ok(entries.unwritten.get(key).map(|bytes| (slot.info, Arc::clone(bytes))));
         };

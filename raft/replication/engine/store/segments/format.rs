@@ -15,7 +15,8 @@ use rscaler_codec::FormatKind;
 pub(super) const HEAD_BYTES: usize = 12;
 const LIST_SCHEMA: u16 = 1;
 
-/// What is durable. Files that it does not name, and bytes beyond these lengths, were written after it and do not count.
+/// The list of the durable segments. Files that it does not name, and bytes beyond these lengths, were written after it and
+/// are ignored.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct List {
     pub(super) puts: u64,
@@ -32,12 +33,12 @@ impl List {
     }
 }
 
-/// What a frame says.
+/// The index of a frame: the blocks that it adds, and those that it deletes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Index {
-    /// In the order of their bytes.
+    /// The new blocks, in the order of their bytes in the frame.
     pub(super) added: Vec<BlockInfo>,
-    /// The offsets of blocks of earlier frames in the same segment.
+    /// The offsets of the deleted blocks, which are in earlier frames of the same segment.
     pub(super) deleted: Vec<u32>,
 }
 
@@ -84,7 +85,7 @@ pub(super) fn lengths(head: &[u8; HEAD_BYTES]) -> (u32, u32) {
 }
 
 impl Index {
-    /// The frame up to its blocks.
+    /// Encodes the head and the index of a frame. The caller appends the blocks.
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut last = [0; 7];
         let mut entries: Vec<Entry> = Vec::with_capacity(self.added.len());
@@ -99,7 +100,7 @@ impl Index {
         [&lengths[..], &checksum(&lengths, &index), &index].concat()
     }
 
-    /// `None` if it is damaged.
+    /// Decodes the index of a frame. Returns `None` if it is damaged.
     pub(super) fn decode(head: &[u8; HEAD_BYTES], index: &[u8]) -> Option<Index> {
         let (counted, crc) = head.split_at(8);
         let is_whole = crc == checksum(counted, index);

@@ -113,9 +113,10 @@ impl Segments {
             }
             slots.push(all.load(number, length)?);
         }
-        // Inserting them one by one would rewrite a page for each.
+        // Merges the slots of all segments at once, because inserting them one by one would rewrite a page for each.
         all.catalog.0.write().slots = Slots::merge(slots);
-        // Without a list they may be all that is left of the blocks. The caller finds that out, and sets them aside.
+        // Deletes the unlisted segments, but only if the list has recorded a put. Otherwise the list may be lost, and they
+        // may be all that is left of the blocks. The caller finds that out, and sets them aside.
         for name in unlisted.iter().filter(|name| name.ends_with(".segment") && list.puts > 0) {
             volume.remove_file(&all.dir.join(name))?;
         }

@@ -95,7 +95,7 @@ impl<'a> Cursor<'a> {
 
 #[derive(Default)]
 pub(super) struct Slots {
-    /// By the lowest key that each may have. That of the first is [`LOWEST`].
+    /// The pages, by the lowest key that each may have. For the first page that is [`LOWEST`].
     pages: BTreeMap<BlockKey, Box<[u8]>>,
     page_bytes: usize,
 }
@@ -158,7 +158,7 @@ impl Slots {
         slots.skip_while(move |slot| Some(slot.info.key) <= key)
     }
 
-    /// Returns the slot that its key had.
+    /// Adds a slot. Returns the slot with the same key that it replaces, if any.
     pub(super) fn insert(&mut self, slot: Slot) -> Option<Slot> {
         self.replace(&slot.info.key, Some(slot))
     }
@@ -175,7 +175,8 @@ impl Slots {
         let before = cursor.before;
         let mut next = cursor.take();
         let replaced = next.take_if(|slot| slot.info.key == *key);
-        // Of the later slots, only the first has other differences now.
+        // Encodes the new slot and the one after it. The later slots keep their bytes, because their predecessors are
+        // unchanged.
         put(&mut page, before, new.into_iter().chain(next.or_else(|| cursor.take())));
         page.extend_from_slice(cursor.rest);
         if page.len() > PAGE_BYTES_MAX {

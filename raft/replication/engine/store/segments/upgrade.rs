@@ -22,7 +22,7 @@ pub(in crate::engine::store) fn are_in_sled(names: &[String]) -> bool {
     names.iter().any(|name| name == "db") && !names.iter().any(|name| name == LIST)
 }
 
-/// Does nothing if `dir` has no such database. After a crash it begins again.
+/// Converts the blocks in `dir` if they are in a database of sled. After a crash, the conversion begins again.
 pub(super) fn from_sled(volume: &Arc<dyn Volume>, dir: &Path) -> Result<(), Error> {
     recover_dir(&**volume, dir)?;
     if !are_in_sled(&volume.list(dir)?) {

@@ -12,7 +12,7 @@ use crate::engine::store::volume::{File, Mode, Volume};
 /// Creates a snapshot of the last checkpoint. Runs on the storage thread, so the rows can't change meanwhile. Keeps one
 /// section in memory.
 pub(in crate::engine::store) fn build(worker: &Worker, snapshots: &Snapshots) -> Result<Stored, Error> {
-    // This must come first: from now on, deleted blocks are kept until the snapshot is gone.
+    // Pins the blocks before they are listed: from now on, deleted blocks are kept until the snapshot is gone.
     let pin = worker.pins.pin();
     let applied = worker.rows.applied().clone();
     let path = snapshots.new_path(applied.next_index());
@@ -30,7 +30,7 @@ pub(in crate::engine::store) fn build(worker: &Worker, snapshots: &Snapshots) ->
     }
     for info in worker.blocks.catalog().infos() {
         worker.pulse();
-        // The samples of blocks that were sealed later are still in the rows of this checkpoint.
+        // Leaves out blocks that were sealed later, because their samples are still in the rows of this checkpoint.
         if info.sealed_at < applied.next_index() && !worker.deletions.contains(&info.key) {
             listed += 1;
             out.make_room(SectionKind::Blocks, BlockInfo::ENCODED_BYTES)?;

@@ -46,7 +46,7 @@ impl SnapshotHandle {
             };
             let parts = infos.into_iter().map(move |info| {
                 let bytes = blocks.read_block(&info.key)?.ok_or_else(|| missing_block(&info.key))?;
-                // A restore would refuse the whole backup for it.
+                // Fails now if the block has changed, because a restore would refuse the whole backup for it.
                 if crc32fast::hash(&bytes) != info.crc {
                     return Err(Error::Refused(format!(
                         "block {:?} was replaced after the snapshot was made",

@@ -275,8 +275,8 @@ impl Inner {
         Ok(self.asked.keys().copied().map(Wanted::Block).collect())
     }
 
-    /// Tells which of these blocks are already stored here. Runs on the storage thread, so that none of them is deleted
-    /// meanwhile.
+    /// Returns for each of these blocks whether it is already stored here. Runs on the storage thread, so that none of them
+    /// is deleted meanwhile.
     fn look_up(&self, infos: &[BlockInfo]) -> Result<Vec<bool>, Error> {
         let infos = infos.to_vec();
         self.database.run_blocking(move |worker| {

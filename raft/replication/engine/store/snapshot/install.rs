@@ -61,8 +61,8 @@ fn put_if_lacking(worker: &mut Worker, handle: &SnapshotHandle, info: &BlockInfo
     }
     let bytes = handle.read_block(&info.key)?.ok_or_else(|| missing_block(&info.key))?;
     if crc32fast::hash(&bytes) != info.crc {
-        // A transfer that broke off has replaced it by another peer's, or a merge during the transfer by this peer's. That one keeps
-        // its own description.
+        // Another block has replaced the listed one: that of another peer, from an interrupted transfer, or one that this
+        // peer merged during the transfer. The stored block is kept, with its own description.
         tracing::warn!(block = ?info.key, "a block of the snapshot was replaced: some of its samples may be missing");
         worker.deletions.cancel(&info.key);
         return Ok(());
@@ -142,7 +142,8 @@ pub(in crate::engine::store) fn adopt(
     let pin = worker.pins.pin();
     match &handle.source {
         Source::Received(received) => {
-            // The new pin keeps the snapshot's blocks, but not those that `switch` has given up.
+            // Releases the pin of the transfer. The new pin keeps the snapshot's blocks, but not those that `switch` has
+            // marked for deletion.
             received.unpin();
             worker.volume.rename(received.path(), &path)?;
         }

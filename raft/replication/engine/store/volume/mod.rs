@@ -132,7 +132,7 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// A batch with more changes than this is written twice, to save memory.
+    /// A batch with more changes than this is written to a journal first, and then applied in small groups, to save memory.
     pub const SMALL_MAX: usize = 8192;
 
     /// Adds a write of `value` under `key` to the batch. It replaces any existing value.

@@ -19,7 +19,8 @@ use crate::engine::store::Error;
 const GROUP: usize = 1024;
 /// The largest value of the journal. sled would put a page of larger ones into a file of its own.
 const PART_BYTES: usize = 6 << 10;
-/// This key is among the rows from the first group to the last. Without it, the rows are whole and a journal is left over.
+/// This key is among the rows while a journal is being applied. If it is absent, the rows are consistent, and any journal
+/// can be discarded.
 const UNFINISHED: &[u8] = b"\0\0\0\0unfinished";
 
 pub(super) struct SledTree {
@@ -152,7 +153,8 @@ fn write(tree: &sled::Tree, batch: Batch) -> Result<(), Error> {
         }
     }
     tree.apply_batch(changes).map_err(|error| sled_error("writing the state", error))?;
-    // sled frees the copies of its pages only while it is used further. Each call frees some hundred.
+    // Frees the copies of pages that sled has made, which it does by itself only while it is used further. Each call frees
+    // some hundred.
     for _ in 0..count / 32 + 4 {
         crossbeam_epoch::pin().flush();
     }

@@ -103,7 +103,7 @@ impl Database for Sled {
         Ok(Arc::new(SledTree::open(&self.db, name, self.clone())?))
     }
 
-    // sled's own flush does not always reach the disk.
+    // Also syncs the file and the directory, because sled's own flush does not always reach the disk.
     fn sync(&self) -> Result<(), Error> {
         self.db.flush().map_err(|error| sled_error("flushing the state", error))?;
         let file = self.dir.join("db");
@@ -121,7 +121,7 @@ impl Database for Sled {
 /// Opens sled. Damage that it reports, also by a panic, becomes [`Error::Corrupt`].
 fn open_sled(dir: &Path, cache_bytes: u64) -> Result<sled::Db, Error> {
     files::create_dir(dir)?;
-    // A crash while sled opens can leave these files, and sled may then refuse to open.
+    // Removes unfinished snapshots of sled. A crash while sled opens can leave them, and sled may then refuse to open.
     for name in files::list(dir)? {
         if name.starts_with("snap.") && name.ends_with(".generating") {
             files::remove_file(&dir.join(name))?;

@@ -114,7 +114,7 @@ impl FlushScheduler {
                 }
                 None if !queue.is_idle() => return Some(queue.take(self)),
                 None if queue.closing => return None,
-                // A writer begins its own sync without waking this thread, and a sync that hangs gives no sign.
+                // Wakes up regularly to notice a sync that hangs. A writer begins its own sync without waking this thread.
                 _ => drop(self.wake.wait_for(&mut queue, interval)),
             }
         }
@@ -132,7 +132,7 @@ impl FlushScheduler {
     }
 }
 
-/// Tells how long the syncs of a log take. It does not keep the log open.
+/// Reports how long the syncs of a log take. It does not keep the log open.
 pub struct SyncTimes(pub(super) Arc<FlushScheduler>);
 
 impl SyncTimes {
@@ -154,7 +154,8 @@ pub(super) struct Flushed {
 }
 
 impl Flushed {
-    /// Creates one for a single caller that waits immediately, before there are [`FlushScheduler`].
+    /// Creates a callback for a single caller that waits immediately. Used while the log is opened, before there is a
+    /// [`FlushScheduler`].
     pub(super) fn begin() -> (Flushed, Receiver<io::Result<()>>) {
         let (done, over) = sync_channel(1);
         (Flushed { waiting: Vec::new(), bytes: 0, scheduler: None, done: Some(done) }, over)

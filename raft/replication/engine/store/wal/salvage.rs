@@ -91,12 +91,14 @@ impl Remains {
             }
             WALRecord::Action(RaftLogAction::SaveVote(vote)) => self.vote = self.vote.max(vote),
             WALRecord::Action(RaftLogAction::Append(LogId(position), record)) => {
-                // The record that has truncated the log before this entry may be lost.
+                // Drops the entries from this index on, because the record that truncated the log before this entry may be
+                // lost.
                 self.entries.split_off(&position.index);
                 if std::mem::take(&mut self.has_skipped)
                     && self.last().is_some_and(|last| last.term != position.term)
                 {
-                    // So may the first entries that have replaced those of the earlier term.
+                    // Drops all uncommitted entries, too. The skipped bytes may have held entries of the new term that
+                    // replaced them.
                     self.entries.split_off(&self.committed.map_or(0, |committed| committed.index + 1));
                 }
                 self.entries.insert(position.index, (position, record));
@@ -113,7 +115,8 @@ impl Remains {
         }
     }
 
-    /// The range of the log. It never claims to reach back to the first entry, because a store would then give up its snapshot.
+    /// The range of the log. It never claims to reach back to the first entry, because a store would then delete its
+    /// snapshot.
     pub(crate) fn state(&self) -> WalState {
         let purged = Some(self.purged.unwrap_or_default());
         WalState { vote: Some(self.vote), last: self.last().max(purged), committed: self.committed, purged }
