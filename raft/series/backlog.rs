@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn seven_hours_arrive_whole_in_any_order_and_are_sealed_later_in_turns() {
+    fn seven_hours_arrive_whole_in_any_order_and_are_sealed_later_at_different_times() {
         let (mut store, ids) = catching_up(2);
         let times: Vec<i64> = (1..=7 * 360).rev().map(|back| NOW.now_ms - back * 10_000).collect();
         for part in [&times[5..20], &times[30..], &times[20..30], &times[..5]] {

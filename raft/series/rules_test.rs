@@ -73,7 +73,7 @@ fn what_is_not_taken_is_refused_for_the_stated_reason_and_counted() {
 }
 
 #[test]
-fn the_batch_tells_what_became_of_it() {
+fn a_batch_reports_its_accepted_and_refused_samples() {
     let mut store = SeriesStore::new();
     let series = store.intern(at(1), name("load", "web1")).unwrap();
     let sample = |t_ms, value| Sample { series, t_ms, value };
@@ -313,7 +313,7 @@ fn a_senseless_query_is_refused() {
 }
 
 #[test]
-fn a_block_that_went_meanwhile_is_said_so() {
+fn a_block_that_was_deleted_meanwhile_is_reported_as_gone() {
     let mut store = SeriesStore::new();
     let id = store.intern(at(1), name("load", "web1")).unwrap();
     for i in 0..i64::from(SEAL_SAMPLES) {

@@ -246,12 +246,12 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_of_an_older_format_is_told_from_damage() {
+    fn a_backup_of_an_older_format_is_distinguished_from_damage() {
         let header = rscaler_codec::encode(FormatKind::Backup, 1, &Piece::End { pieces: 0 }).unwrap();
         let file = [&u32::try_from(header.len()).unwrap().to_le_bytes()[..], &header].concat();
         let Err(Error::Format(error)) = Reader::begin(&*file) else { panic!("it is older") };
-        let said = error.to_string();
+        let message = error.to_string();
         let versions = format!("has version 1 of its format, and this rscaler needs version {SCHEMA}");
-        assert!(said.contains(&versions), "{said}");
+        assert!(message.contains(&versions), "{message}");
     }
 }

@@ -17,7 +17,7 @@ use rscaler_model::PeerId;
 use rscaler_model::secrets::{self, Keyring};
 
 /// How often the keys are checked, in addition to each change.
-const LOOK_INTERVAL: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// How long another peer may take to send its keyring.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -49,7 +49,7 @@ impl LoopContext {
         let mut leadership = self.consensus.leadership();
         loop {
             let pause = match self.update_keys().await {
-                Ok(()) => LOOK_INTERVAL,
+                Ok(()) => CHECK_INTERVAL,
                 Err(why) => {
                     warn!(why = why.to_string(), "this peer's keys are not up to date");
                     RETRY_PAUSE

@@ -31,16 +31,16 @@ use rscaler_model::{Fingerprint, LogPosition, PeerId};
 use rscaler_state::{Notice, State};
 use rscaler_util::durable;
 
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a peer must have worked with a majority before it ignores a single peer that reports its removal.
 const SETTLED_AFTER: Duration = Duration::from_secs(3);
 /// How often the leader records in the state what peers have acknowledged.
 const RECORD_INTERVAL: Duration = Duration::from_secs(1);
-const ADDRESS_LOOK_INTERVAL: Duration = Duration::from_secs(10);
+const ADDRESS_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(1);
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 /// How long other peers may take to answer who belongs to the control plane.
-const STRANGER_TIMEOUT: Duration = Duration::from_secs(2);
+const VOUCH_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long other peers may take to send their rows. Until then this peer keeps running with a state that differs from
 /// theirs.
 const DIFFERENCES_TIMEOUT: Duration = Duration::from_secs(3);
@@ -174,7 +174,7 @@ impl LoopContext {
             }
             // Checks again later, because this peer's row may still arrive with the log, or be changed by a command that is
             // in progress.
-            let _ = tokio::time::timeout(ADDRESS_LOOK_INTERVAL, committed.recv()).await;
+            let _ = tokio::time::timeout(ADDRESS_CHECK_INTERVAL, committed.recv()).await;
             tokio::time::sleep(RETRY_PAUSE).await;
         }
     }
@@ -205,7 +205,7 @@ impl LoopContext {
             tokio::select! {
                 biased;
                 () = peers_change(&mut committed) => {}
-                () = wakeups::next(LOOK_INTERVAL) => {}
+                () = wakeups::next(CHECK_INTERVAL) => {}
             }
         }
     }
@@ -215,7 +215,7 @@ impl LoopContext {
     async fn ask_about_unknown_peers(self: Arc<Self>) {
         loop {
             self.tls.known().stranger().await;
-            let vouched = self.consensus.ask_who_belongs(Instant::now() + STRANGER_TIMEOUT).await;
+            let vouched = self.consensus.ask_who_belongs(Instant::now() + VOUCH_TIMEOUT).await;
             self.tls.known().introduce(&vouched);
             tokio::time::sleep(RETRY_PAUSE).await;
         }
@@ -349,7 +349,7 @@ impl LoopContext {
                 }
                 warned_of = by;
             }
-            wakeups::next(LOOK_INTERVAL).await;
+            wakeups::next(CHECK_INTERVAL).await;
         }
     }
 
@@ -368,7 +368,7 @@ impl LoopContext {
     async fn removed_from_membership(&self) {
         let peer = self.identity.peer;
         loop {
-            wakeups::next(LOOK_INTERVAL).await;
+            wakeups::next(CHECK_INTERVAL).await;
             let removed = self.replica.read(|state| state.last_peer() >= peer && state.peer(peer).is_none());
             if removed && !self.consensus.member_ids().contains(&peer) {
                 return;

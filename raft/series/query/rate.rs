@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_single_sample_tells_the_growth_since_the_one_before() {
+    fn a_single_sample_gives_the_growth_since_the_one_before() {
         let of =
             |before, value| Growth::new(before, point(3_600_000, value)).per_second(3_600_000, 3_660_000);
         assert_eq!(of(Some(point(0, 400.0)), 4000.0), Some(1.0), "over the hour between them");

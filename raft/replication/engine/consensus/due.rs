@@ -11,7 +11,7 @@ use crate::engine::store::Space;
 const SERIES_A_CHECKPOINT: usize = 1 << 17;
 /// Checkpoints are due this many times as often while more blocks wait for deletion than one checkpoint deletes. Until then
 /// these blocks take memory and disk space.
-const HURRY: u32 = 60;
+const DELETIONS_SPEEDUP: u32 = 60;
 /// How often snapshots are made to release deleted blocks while the disk is nearly full.
 const RELEASE_EVERY: Duration = Duration::from_secs(5);
 /// While the disk is nearly full, a small snapshot is due after `snapshot_bytes` divided by this. Later there may be no room
@@ -94,7 +94,8 @@ impl UpkeepConfig {
     }
 
     pub(super) fn is_checkpoint_due(&self, since: &Since, elapsed: Duration) -> bool {
-        let every = self.checkpoint_every / if since.deletions > DELETIONS_MAX { HURRY } else { 1 };
+        let every =
+            self.checkpoint_every / if since.deletions > DELETIONS_MAX { DELETIONS_SPEEDUP } else { 1 };
         self.is_checkpoint_due_by_size(since) || since.entries > 0 && elapsed >= every
     }
 

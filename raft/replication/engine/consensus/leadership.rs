@@ -144,7 +144,7 @@ impl RaftEngine {
     }
 
     /// Asks all members for their status. This also keeps the connections open that an election will need.
-    pub(super) async fn ask_around(self: Arc<Self>) {
+    pub(super) async fn ping_members(self: Arc<Self>) {
         let silent = Arc::new(Silent::default());
         loop {
             let metrics = self.metrics();

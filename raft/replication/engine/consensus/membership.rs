@@ -17,7 +17,7 @@ use super::engine::RaftEngine;
 use super::types::PeerAddress;
 use rscaler_model::{PeerId, PeerRole};
 
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 /// A learner has caught up if it lacks at most this many entries.
 const CAUGHT_UP_ENTRIES: u64 = 500;
@@ -169,7 +169,7 @@ pub(super) async fn run(consensus: Arc<RaftEngine>) {
     let leadership = consensus.leadership.subscribe();
     let mut logged: Option<Blocked> = None;
     loop {
-        crate::engine::wakeups::next(LOOK_INTERVAL).await;
+        crate::engine::wakeups::next(CHECK_INTERVAL).await;
         if !leadership.borrow().is_local() {
             logged = None;
             continue;

@@ -125,7 +125,7 @@ impl RaftEngine {
             loops: TaskTracker::new(),
         });
         consensus.spawn(Arc::clone(&consensus).follow_raft());
-        consensus.spawn(Arc::clone(&consensus).ask_around());
+        consensus.spawn(Arc::clone(&consensus).ping_members());
         consensus.spawn(Arc::clone(&consensus).hand_over_when_refusing());
         consensus.spawn(Arc::clone(&consensus).hand_over_when_unreachable());
         consensus.spawn(addresses::run(Arc::clone(&consensus)));

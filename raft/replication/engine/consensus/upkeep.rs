@@ -41,7 +41,7 @@ impl Upkeep {
         F: Fn() -> Fut,
         Fut: Future<Output = ()>,
     {
-        self.core.is_kept_up.store(true, Ordering::Release);
+        self.core.is_upkeep_running.store(true, Ordering::Release);
         let store = self.core.store.clone();
         tokio::select! {
             biased;

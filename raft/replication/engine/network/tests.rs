@@ -264,7 +264,7 @@ async fn who_answers_must_be_whom_was_dialled() {
 }
 
 #[tokio::test]
-async fn a_refused_peer_is_cut_off_and_told_so() {
+async fn a_refused_peer_is_cut_off_and_notified() {
     let fleet = Fleet::new();
     let one = fleet.listen(1, Limits::default()).await;
     let dialer = fleet.dialer(2);
@@ -313,7 +313,7 @@ fn remember(tls: &Tls, last: u64, acknowledged: u64) -> Arc<Remembered> {
 }
 
 #[tokio::test]
-async fn a_peer_that_lacks_what_it_acknowledged_is_refused_and_told_so() {
+async fn a_peer_that_lacks_what_it_acknowledged_is_refused_and_notified() {
     let fleet = Fleet::new();
     let one = fleet.listen(1, Limits::default()).await;
     let _knows = remember(&one.tls, 20, 10);
@@ -572,7 +572,7 @@ fn applicant() -> Applicant {
 }
 
 #[tokio::test]
-async fn a_joiner_tells_its_token_only_to_who_proves_to_know_it() {
+async fn a_joiner_sends_its_token_only_to_a_peer_that_proves_to_know_it() {
     let one = Fleet::new().listen(1, Limits::default()).await;
     let applicant = applicant();
     let addr = one.addr.to_string();

@@ -14,7 +14,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, Serve
 use rustls::server::NoServerSessionStorage;
 use rustls::{ClientConfig, ConnectionCommon, ServerConfig};
 
-use self::verify::{Anybody, Dialled, SaysWho};
+use self::verify::{AnyCertificate, AnyPeerCertificate, Dialled};
 use super::certificate;
 use super::known_peers::KnownPeers;
 use crate::engine::identity::ControlPlaneId;
@@ -61,7 +61,7 @@ impl Tls {
         let chain = vec![CertificateDer::from(certificate)];
         let private = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(key.to_vec()));
         let mut peers = server_builder()?
-            .with_client_cert_verifier(Arc::new(SaysWho))
+            .with_client_cert_verifier(Arc::new(AnyPeerCertificate))
             .with_single_cert(chain.clone(), private.clone_key())?;
         finish_server(&mut peers, PEER_PROTOCOL);
 
@@ -132,7 +132,7 @@ pub fn join_config() -> Result<Arc<ClientConfig>, Error> {
     let mut config = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Anybody))
+        .with_custom_certificate_verifier(Arc::new(AnyCertificate))
         .with_no_client_auth();
     finish_client(&mut config, JOIN_PROTOCOL);
     Ok(Arc::new(config))

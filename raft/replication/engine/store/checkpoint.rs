@@ -148,7 +148,7 @@ impl Rows {
         changes: Vec<RowChange>,
         applied: Applied,
         puts: u64,
-        moved: impl Fn(),
+        report_progress: impl Fn(),
     ) -> Result<(), Error> {
         let changes: BTreeMap<_, _> = changes
             .into_iter()
@@ -158,7 +158,7 @@ impl Rows {
         let mut batch = Batch::default();
         let mut layer = self.layers.begin(&generation.layers);
         for ((_, key), make) in changes {
-            moved();
+            report_progress();
             let value = make.map(|make| make());
             if is_measurement(&key) {
                 layer.add(key, value.as_deref())?;
@@ -293,7 +293,7 @@ impl Rows {
         &mut self,
         garbage: Garbage,
         spare_bytes: u64,
-        moved: impl Fn(),
+        report_progress: impl Fn(),
     ) -> Result<(), Error> {
         let mut record = self.record.clone();
         let layers = &mut record.generation.layers;
@@ -309,7 +309,9 @@ impl Rows {
         }
         let live = match &self.measured {
             Some((measured, live)) if measured == layers => *live,
-            _ => self.measured.insert((layers.clone(), self.layers.merged_bytes(layers, &moved)?)).1,
+            _ => {
+                self.measured.insert((layers.clone(), self.layers.merged_bytes(layers, &report_progress)?)).1
+            }
         };
         let is_due = are_many || total > live + garbage.bytes_max(live) + spare_bytes;
         if !is_due || self.layers.free_bytes()? < live + FREE_BYTES_MIN {
@@ -317,7 +319,7 @@ impl Rows {
         }
         let mut merged = self.layers.begin(layers);
         for row in self.layers.rows(layers)? {
-            moved();
+            report_progress();
             let (key, value) = row?;
             merged.add(key, Some(&value))?;
         }
@@ -347,18 +349,18 @@ impl Rows {
     }
 
     /// The size of the current rows in sled.
-    pub(super) fn live_bytes(&self, moved: impl Fn()) -> Result<u64, Error> {
-        let sizes = self.range(self.record.generation.number).inspect(|_| moved());
+    pub(super) fn live_bytes(&self, report_progress: impl Fn()) -> Result<u64, Error> {
+        let sizes = self.range(self.record.generation.number).inspect(|_| report_progress());
         sizes.map(|entry| entry.map(|(key, value)| (key.len() + value.len() + 18) as u64)).sum()
     }
 
     /// Copies what is in sled to a new database, durably.
-    pub(super) fn copy_to(&self, db: &Arc<dyn Database>, moved: impl Fn()) -> Result<(), Error> {
+    pub(super) fn copy_to(&self, db: &Arc<dyn Database>, report_progress: impl Fn()) -> Result<(), Error> {
         let mut copy = Rows::open(db, self.layers.clone())?;
         let number = self.record.generation.number;
         let mut writer = copy.writer(number, &[]);
         self.in_sled(&self.record.generation)
-            .inspect(|_| moved())
+            .inspect(|_| report_progress())
             .try_for_each(|row| writer.add_to_sled(row?))?;
         writer.write()?;
         copy.commit(Batch::default(), self.record.clone(), self.puts)

@@ -98,8 +98,8 @@ impl Layers {
     }
 
     /// The size of one layer with the rows of these. Reads them all.
-    pub(super) fn merged_bytes(&self, listed: &[Layer], moved: impl Fn()) -> Result<u64, Error> {
-        let rows = self.rows(listed)?.inspect(|_| moved());
+    pub(super) fn merged_bytes(&self, listed: &[Layer], report_progress: impl Fn()) -> Result<u64, Error> {
+        let rows = self.rows(listed)?.inspect(|_| report_progress());
         rows.map(|row| row.map(|(key, value)| (HEAD_BYTES + key.len() + value.len()) as u64)).sum()
     }
 

@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn low_space_is_told_and_taken_back() {
+    fn low_space_is_reported_and_cleared() {
         let dir = tempfile::tempdir().unwrap();
         let mut watch = SpaceWatch::new(dir.path(), 0).unwrap();
         let seen = watch.subscribe();

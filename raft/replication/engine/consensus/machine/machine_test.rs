@@ -320,7 +320,7 @@ async fn where_the_storage_is_behind_entries_wait_for_it() {
     let mut parts = open_in(dir.path(), Expected::Nothing, config).await;
     let upkeep = Upkeep::new(&parts.machine);
     // Act as if the upkeep were running.
-    parts.machine.core().is_kept_up.store(true, Ordering::Release);
+    parts.machine.core().is_upkeep_running.store(true, Ordering::Release);
     let replica = Arc::clone(parts.machine.replica());
     assert!(!replica.is_storage_behind());
     apply(&mut parts.machine, vec![file(0, "first", 40_000)]).await;
@@ -385,7 +385,7 @@ async fn entries_that_wait_for_a_storage_that_has_failed_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     let config = UpkeepConfig { checkpoint_bytes: 10_000, ..UpkeepConfig::default() };
     let mut parts = open_in(dir.path(), Expected::Nothing, config).await;
-    parts.machine.core().is_kept_up.store(true, Ordering::Release);
+    parts.machine.core().is_upkeep_running.store(true, Ordering::Release);
     let fatal = parts.machine.store().fatal().clone();
     apply(&mut parts.machine, vec![file(0, "first", 40_000)]).await;
     let waiting = parts.machine.apply(stream::iter([Ok((file(1, "second", 100), None))]));

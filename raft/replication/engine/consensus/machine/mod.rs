@@ -71,7 +71,7 @@ pub(super) struct Core {
     /// Signals that changes were taken for a checkpoint.
     taken: Notify,
     /// Whether [`super::upkeep::Upkeep`] is running. While Raft starts, it applies entries of the log before that.
-    pub(super) is_kept_up: AtomicBool,
+    pub(super) is_upkeep_running: AtomicBool,
     comparer: Comparer,
 }
 
@@ -141,7 +141,7 @@ impl Applier {
                 sealing: Arc::default(),
                 wake: Notify::new(),
                 taken: Notify::new(),
-                is_kept_up: AtomicBool::new(false),
+                is_upkeep_running: AtomicBool::new(false),
                 comparer,
             }),
         })
@@ -384,7 +384,7 @@ impl Core {
     /// disk.
     async fn wait_for_storage(&self) -> io::Result<()> {
         while self.config.must_wait_for_storage(&self.progress().since_checkpoint) {
-            if !self.is_kept_up.load(Ordering::Acquire) {
+            if !self.is_upkeep_running.load(Ordering::Acquire) {
                 self.checkpoint().await?;
                 continue;
             }

@@ -47,9 +47,9 @@ fn refused(why: CertificateError) -> rustls::Error {
 /// For the server: accepts any certificate in the form of a peer's. The server checks the key when the peer greets, so
 /// that it can send a reason if it refuses.
 #[derive(Debug)]
-pub(super) struct SaysWho;
+pub(super) struct AnyPeerCertificate;
 
-impl ClientCertVerifier for SaysWho {
+impl ClientCertVerifier for AnyPeerCertificate {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         &[]
     }
@@ -101,9 +101,9 @@ impl ServerCertVerifier for Dialled {
 /// For a client that wants to join: accepts any certificate. The client then asks for a proof that the server knows the
 /// join token.
 #[derive(Debug)]
-pub(super) struct Anybody;
+pub(super) struct AnyCertificate;
 
-impl ServerCertVerifier for Anybody {
+impl ServerCertVerifier for AnyCertificate {
     fn verify_server_cert(
         &self,
         _: &CertificateDer<'_>,

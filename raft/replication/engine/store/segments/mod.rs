@@ -283,7 +283,7 @@ impl Segments {
     pub(super) fn compact(
         &mut self,
         garbage_max: impl Fn(u64) -> u64,
-        moved: impl Fn(),
+        report_progress: impl Fn(),
     ) -> Result<(), Error> {
         loop {
             let dead_bytes: u64 = self.segments.values().map(|segment| segment.dead_bytes).sum();
@@ -308,7 +308,7 @@ impl Segments {
                 .map(|slot| slot.info.key)
                 .collect();
             for key in keys {
-                moved();
+                report_progress();
                 // A damaged block keeps its checksum, so that it is still noticed, and fetched from another peer.
                 if let Some((info, bytes)) = self.catalog.unchecked(&key)? {
                     self.add(&info, bytes)?;

@@ -29,13 +29,13 @@ fn normal(text: impl Into<Vec<u8>>) -> Record {
     Record::Normal(text.into().into())
 }
 
-fn told() -> (Completion, Receiver<io::Result<()>>) {
+fn completion() -> (Completion, Receiver<io::Result<()>>) {
     let (sender, receiver) = channel();
     (Box::new(move |result| drop(sender.send(result))), receiver)
 }
 
 fn append(wal: &Wal, entries: Vec<(LogPosition, Record)>) {
-    let (done, over) = told();
+    let (done, over) = completion();
     wal.append(entries, done).unwrap();
     over.recv_timeout(TIMEOUT).unwrap().unwrap();
 }
@@ -45,7 +45,7 @@ fn append_range(wal: &Wal, term: u64, indexes: std::ops::Range<u64>) {
 }
 
 fn vote(wal: &Wal, term: u64) {
-    let (done, over) = told();
+    let (done, over) = completion();
     wal.save_vote(Vote { term, peer: 1, committed: false }, done).unwrap();
     over.recv_timeout(TIMEOUT).unwrap().unwrap();
 }
@@ -367,11 +367,11 @@ fn a_failure_stops_the_log_and_fails_whoever_waits() {
     let wal = Wal::open(&config(dir.path()), Expected::Nothing, fatal.clone()).unwrap();
     append_range(&wal, 1, 0..5);
     // The entry is out of order. The crate refuses it, so the state of the log is uncertain.
-    let (done, over) = told();
+    let (done, over) = completion();
     assert!(wal.append([(at(1, 9), Record::Blank)], done).is_err());
     assert!(over.recv_timeout(TIMEOUT).unwrap().is_err());
     assert!(fatal.reason().unwrap().starts_with("appending to the log: "));
-    let (done, over) = told();
+    let (done, over) = completion();
     assert!(wal.save_vote(Vote { term: 9, peer: 1, committed: false }, done).is_err());
     assert!(over.recv_timeout(TIMEOUT).unwrap().is_err());
     assert!(wal.read(0, 5, 1).is_err() && wal.purge(at(1, 1)).is_err());
