@@ -3,6 +3,7 @@
 pub(super) mod accents;
 pub(super) mod apply;
 pub(super) mod echo;
+pub(super) mod fields;
 pub(super) mod read;
 pub(super) mod resource;
 pub(super) mod scalar;

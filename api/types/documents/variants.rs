@@ -1,17 +1,37 @@
-/// Implements `From` in both directions between enums of the API and the enums of the same name and variants in
-/// `rscaler_model`.
+//! Writes the conversions between an enum of the API and the enum with the same variants in `rscaler_model`.
+
+/// Implements `From` in both directions, for each enum that is listed.
+///
+/// ```text
+/// same_variants! {
+///     Via { Peer, Ssh }
+///     NoData { Ignore, FireAfter(after) }
+///     Match = Matching { Any, All }
+/// }
+/// ```
+///
+/// A variant may hold one value, which is converted with `From`. If the model's enum has another name, that name follows `=`.
+///
+/// All variants must be listed, so a new variant in either enum is a compile error.
 macro_rules! same_variants {
-    ($($type:ident { $($variant:ident),* })*) => {$(
-        impl From<$type> for rscaler_model::$type {
-            fn from(value: $type) -> Self {
-                match value { $($type::$variant => rscaler_model::$type::$variant,)* }
+    () => {};
+    ($api:ident = $model:ident { $($variant:ident $(($value:ident))?),* } $($others:tt)*) => {
+        impl From<$api> for rscaler_model::$model {
+            fn from(value: $api) -> Self {
+                match value { $($api::$variant $(($value))? => Self::$variant $(($value.into()))?,)* }
             }
         }
-        impl From<rscaler_model::$type> for $type {
-            fn from(value: rscaler_model::$type) -> Self {
-                match value { $(rscaler_model::$type::$variant => $type::$variant,)* }
+
+        impl From<rscaler_model::$model> for $api {
+            fn from(value: rscaler_model::$model) -> Self {
+                match value { $(rscaler_model::$model::$variant $(($value))? => Self::$variant $(($value.into()))?,)* }
             }
         }
-    )*};
+
+        same_variants! { $($others)* }
+    };
+    ($type:ident { $($variants:tt)* } $($others:tt)*) => {
+        same_variants! { $type = $type { $($variants)* } $($others)* }
+    };
 }
 pub(crate) use same_variants;

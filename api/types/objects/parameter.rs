@@ -8,6 +8,7 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
+use crate::documents::fields::same_fields;
 use crate::documents::string_schema;
 
 /// A value that an action asks for when it is run. Scripts get it as an environment variable, Fabric tasks as the argument of
@@ -37,19 +38,8 @@ pub struct Parameter {
     pub secret: bool,
 }
 
-impl From<Parameter> for rscaler_model::Parameter {
-    fn from(parameter: Parameter) -> Self {
-        let Parameter { name, description, default, choices, pattern, required, secret } = parameter;
-        rscaler_model::Parameter { name, description, default, choices, pattern, required, secret }
-    }
-}
-
-impl From<&rscaler_model::Parameter> for Parameter {
-    fn from(parameter: &rscaler_model::Parameter) -> Self {
-        let rscaler_model::Parameter { name, description, default, choices, pattern, required, secret } =
-            parameter.clone();
-        Parameter { name, description, default, choices, pattern, required, secret }
-    }
+same_fields! {
+    Parameter { name, description, default, choices, pattern, required, secret }
 }
 
 /// The value for a parameter.

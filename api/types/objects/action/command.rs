@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::Text;
+use crate::documents::fields::same_fields;
 
 /// Runs a script on a host.
 #[serde_with::skip_serializing_none]
@@ -42,27 +43,7 @@ impl super::LongTexts for CommandAction {
     }
 }
 
-impl From<CommandAction> for rscaler_model::CommandAction {
-    fn from(action: CommandAction) -> Self {
-        rscaler_model::CommandAction {
-            script: action.script.into(),
-            args: action.args.into_iter().map(Into::into).collect(),
-            env: action.env.into_iter().map(|(name, value)| (name, value.into())).collect(),
-            stdin: action.stdin.map(Into::into),
-            sudo: action.sudo,
-        }
-    }
-}
-
-impl From<&rscaler_model::CommandAction> for CommandAction {
-    fn from(action: &rscaler_model::CommandAction) -> Self {
-        CommandAction {
-            ssh_profile: None,
-            script: (&action.script).into(),
-            args: action.args.iter().map(Into::into).collect(),
-            env: action.env.iter().map(|(name, value)| (name.clone(), value.into())).collect(),
-            stdin: action.stdin.as_ref().map(Into::into),
-            sudo: action.sudo,
-        }
-    }
+same_fields! {
+    CommandAction { script: Text, args: Vec<Text>, env: BTreeMap<String, Text>, stdin: Option<Text>, sudo }
+    api_only { ssh_profile }
 }

@@ -2,6 +2,8 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::documents::fields::same_fields;
+
 /// Copies a file to a host.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -35,16 +37,7 @@ fn default_mode() -> String {
 
 impl super::LongTexts for CopyAction {}
 
-impl From<CopyAction> for rscaler_model::CopyAction {
-    fn from(action: CopyAction) -> Self {
-        let CopyAction { file, to, mode, owner, sudo, .. } = action;
-        rscaler_model::CopyAction { file, to, mode, owner, sudo }
-    }
-}
-
-impl From<&rscaler_model::CopyAction> for CopyAction {
-    fn from(action: &rscaler_model::CopyAction) -> Self {
-        let rscaler_model::CopyAction { file, to, mode, owner, sudo } = action.clone();
-        CopyAction { ssh_profile: None, file, to, mode, owner, sudo }
-    }
+same_fields! {
+    CopyAction { file, to, mode, owner, sudo }
+    api_only { ssh_profile }
 }

@@ -1,6 +1,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::documents::fields::same_fields;
 use crate::documents::variants::same_variants;
 use crate::{FieldError, Text};
 
@@ -71,40 +72,17 @@ fn address_error(pointer: &str, text: &str) -> Option<FieldError> {
 
 impl super::LongTexts for EmailAction {}
 
-impl From<EmailAction> for rscaler_model::EmailAction {
-    fn from(action: EmailAction) -> Self {
-        let EmailAction { host, port, security, ca, username, password, from, to, subject, body } = action;
-        let [ca, password] = [ca, password].map(|text| text.map(Into::into));
-        rscaler_model::EmailAction {
-            host,
-            port,
-            security: security.into(),
-            ca,
-            username,
-            password,
-            from,
-            to,
-            subject,
-            body,
-        }
-    }
-}
-
-impl From<&rscaler_model::EmailAction> for EmailAction {
-    fn from(action: &rscaler_model::EmailAction) -> Self {
-        let rscaler_model::EmailAction {
-            host,
-            port,
-            security,
-            ca,
-            username,
-            password,
-            from,
-            to,
-            subject,
-            body,
-        } = action.clone();
-        let [ca, password] = [ca, password].map(|value| value.as_ref().map(Into::into));
-        EmailAction { host, port, security: security.into(), ca, username, password, from, to, subject, body }
+same_fields! {
+    EmailAction {
+        host,
+        port,
+        security: SmtpSecurity,
+        ca: Option<Text>,
+        username,
+        password: Option<Text>,
+        from,
+        to,
+        subject,
+        body,
     }
 }

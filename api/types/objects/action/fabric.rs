@@ -4,6 +4,7 @@ use utoipa::ToSchema;
 
 use super::in_project::{ScriptSource, is_no_script, no_script};
 use crate::Text;
+use crate::documents::fields::same_fields;
 use crate::documents::variants::same_variants;
 
 /// Runs tasks of a Fabric script for a host. Scripts for Fabric 1 and for Fabric 2 and 3 run unchanged. They need no keys,
@@ -76,33 +77,7 @@ impl super::LongTexts for FabricAction {
     }
 }
 
-impl From<FabricAction> for rscaler_model::FabricAction {
-    fn from(action: FabricAction) -> Self {
-        let FabricAction { fabfile, tasks, files, network, fab, .. } = action;
-        rscaler_model::FabricAction {
-            fabfile: fabfile.into(),
-            tasks,
-            files,
-            network,
-            fab: fab.map(Into::into),
-        }
-    }
-}
-
-impl From<&rscaler_model::FabricAction> for FabricAction {
-    fn from(action: &rscaler_model::FabricAction) -> Self {
-        let rscaler_model::FabricAction { fabfile, tasks, files, network, fab } = action.clone();
-        FabricAction {
-            ssh_profile: None,
-            fabfile: (&fabfile).into(),
-            project: None,
-            path: None,
-            directory: None,
-            requirements: None,
-            tasks,
-            files,
-            network,
-            fab: fab.map(Into::into),
-        }
-    }
+same_fields! {
+    FabricAction { fabfile: Text, tasks, files, network, fab: Option<Fab> }
+    api_only { ssh_profile, project, path, directory, requirements }
 }

@@ -3,6 +3,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::Text;
+use crate::documents::fields::same_fields;
 
 /// Calls an operation of an MBean.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -33,18 +34,6 @@ impl super::LongTexts for JmxInvokeAction {
     }
 }
 
-impl From<JmxInvokeAction> for rscaler_model::JmxInvokeAction {
-    fn from(action: JmxInvokeAction) -> Self {
-        let JmxInvokeAction { jvm, mbean, operation, args, signature } = action;
-        let args = args.into_iter().map(Into::into).collect();
-        rscaler_model::JmxInvokeAction { jvm, mbean, operation, args, signature }
-    }
-}
-
-impl From<&rscaler_model::JmxInvokeAction> for JmxInvokeAction {
-    fn from(action: &rscaler_model::JmxInvokeAction) -> Self {
-        let rscaler_model::JmxInvokeAction { jvm, mbean, operation, args, signature } = action.clone();
-        let args = args.iter().map(Into::into).collect();
-        JmxInvokeAction { jvm, mbean, operation, args, signature }
-    }
+same_fields! {
+    JmxInvokeAction { jvm, mbean, operation, args: Vec<Text>, signature }
 }

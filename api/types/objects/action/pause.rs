@@ -2,6 +2,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::Span;
+use crate::documents::fields::same_fields;
 
 /// Delays the next step of the run by a fixed time. It needs no host.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -20,14 +21,6 @@ fn no_time() -> Span {
 
 impl super::LongTexts for PauseAction {}
 
-impl From<PauseAction> for rscaler_model::PauseAction {
-    fn from(action: PauseAction) -> Self {
-        rscaler_model::PauseAction { time: action.time.into() }
-    }
-}
-
-impl From<&rscaler_model::PauseAction> for PauseAction {
-    fn from(action: &rscaler_model::PauseAction) -> Self {
-        PauseAction { time: action.time.into() }
-    }
+same_fields! {
+    PauseAction { time: Span }
 }

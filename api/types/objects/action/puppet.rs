@@ -6,6 +6,7 @@ use utoipa::ToSchema;
 
 use super::in_project::{ScriptSource, is_no_script, no_script};
 use crate::Text;
+use crate::documents::fields::same_fields;
 
 /// Applies a Puppet manifest to a host. The output shows each resource that changed or failed, with its difference. The action's
 /// `timeout` is 5m by default.
@@ -74,29 +75,7 @@ impl super::LongTexts for PuppetAction {
     }
 }
 
-impl From<PuppetAction> for rscaler_model::PuppetAction {
-    fn from(action: PuppetAction) -> Self {
-        let PuppetAction { manifest, modules, hiera, facts, noop, install, sudo, .. } = action;
-        rscaler_model::PuppetAction { manifest: manifest.into(), modules, hiera, facts, noop, install, sudo }
-    }
-}
-
-impl From<&rscaler_model::PuppetAction> for PuppetAction {
-    fn from(action: &rscaler_model::PuppetAction) -> Self {
-        let rscaler_model::PuppetAction { manifest, modules, hiera, facts, noop, install, sudo } =
-            action.clone();
-        PuppetAction {
-            ssh_profile: None,
-            manifest: (&manifest).into(),
-            project: None,
-            path: None,
-            directory: None,
-            modules,
-            hiera,
-            facts,
-            noop,
-            install,
-            sudo,
-        }
-    }
+same_fields! {
+    PuppetAction { manifest: Text, modules, hiera, facts, noop, install, sudo }
+    api_only { ssh_profile, project, path, directory }
 }

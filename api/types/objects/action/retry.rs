@@ -2,6 +2,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::Span;
+use crate::documents::fields::same_fields;
 use crate::documents::variants::same_variants;
 
 /// When a task is tried again.
@@ -41,22 +42,6 @@ same_variants! {
     RetryOn { Failed, TimedOut, Lost }
 }
 
-impl From<Retry> for rscaler_model::Retry {
-    fn from(Retry { attempts, backoff, on }: Retry) -> Self {
-        rscaler_model::Retry {
-            attempts,
-            backoff: backoff.into(),
-            on: on.into_iter().map(Into::into).collect(),
-        }
-    }
-}
-
-impl From<&rscaler_model::Retry> for Retry {
-    fn from(rscaler_model::Retry { attempts, backoff, on }: &rscaler_model::Retry) -> Self {
-        Retry {
-            attempts: *attempts,
-            backoff: (*backoff).into(),
-            on: on.iter().map(|on| (*on).into()).collect(),
-        }
-    }
+same_fields! {
+    Retry { attempts, backoff: Span, on: Vec<RetryOn> }
 }

@@ -2,6 +2,8 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::documents::fields::same_fields;
+
 /// Fetches the git repository of a project. It runs on no host. The action's `timeout` is 5m by default.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -13,14 +15,6 @@ pub struct SyncProjectAction {
 
 impl super::LongTexts for SyncProjectAction {}
 
-impl From<SyncProjectAction> for rscaler_model::SyncProjectAction {
-    fn from(action: SyncProjectAction) -> Self {
-        rscaler_model::SyncProjectAction { project: action.project }
-    }
-}
-
-impl From<&rscaler_model::SyncProjectAction> for SyncProjectAction {
-    fn from(action: &rscaler_model::SyncProjectAction) -> Self {
-        SyncProjectAction { project: action.project.clone() }
-    }
+same_fields! {
+    SyncProjectAction { project }
 }

@@ -1,6 +1,8 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::documents::fields::same_fields;
+
 /// What a person did on a host with `rscaler ssh`, `rscaler cp` or a terminal on the page. It can't be stored as an action.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -12,14 +14,6 @@ pub struct TerminalAction {
 
 impl super::LongTexts for TerminalAction {}
 
-impl From<TerminalAction> for rscaler_model::TerminalAction {
-    fn from(action: TerminalAction) -> Self {
-        rscaler_model::TerminalAction { command: action.command }
-    }
-}
-
-impl From<&rscaler_model::TerminalAction> for TerminalAction {
-    fn from(action: &rscaler_model::TerminalAction) -> Self {
-        TerminalAction { command: action.command.clone() }
-    }
+same_fields! {
+    TerminalAction { command }
 }

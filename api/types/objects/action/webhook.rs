@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::Text;
+use crate::documents::fields::same_fields;
 use crate::documents::variants::same_variants;
 
 /// Posts a message as JSON, to a chat, a pager or a program of your own.
@@ -59,31 +60,15 @@ same_variants! {
 
 impl super::LongTexts for WebhookAction {}
 
-impl From<WebhookAction> for rscaler_model::WebhookAction {
-    fn from(action: WebhookAction) -> Self {
-        let WebhookAction { preset, url, token, chat, body, headers, signing_key, ca } = action;
-        let [url, token, signing_key, ca] = [url, token, signing_key, ca].map(|text| text.map(Into::into));
-        let headers = headers.into_iter().map(|(name, text)| (name, text.into())).collect();
-        rscaler_model::WebhookAction {
-            preset: preset.map(Into::into),
-            url,
-            token,
-            chat,
-            body,
-            headers,
-            signing_key,
-            ca,
-        }
-    }
-}
-
-impl From<&rscaler_model::WebhookAction> for WebhookAction {
-    fn from(action: &rscaler_model::WebhookAction) -> Self {
-        let rscaler_model::WebhookAction { preset, url, token, chat, body, headers, signing_key, ca } =
-            action.clone();
-        let [url, token, signing_key, ca] =
-            [url, token, signing_key, ca].map(|value| value.as_ref().map(Into::into));
-        let headers = headers.into_iter().map(|(name, value)| (name, (&value).into())).collect();
-        WebhookAction { preset: preset.map(Into::into), url, token, chat, body, headers, signing_key, ca }
+same_fields! {
+    WebhookAction {
+        preset: Option<Preset>,
+        url: Option<Text>,
+        token: Option<Text>,
+        chat,
+        body,
+        headers: BTreeMap<String, Text>,
+        signing_key: Option<Text>,
+        ca: Option<Text>,
     }
 }

@@ -20,6 +20,7 @@ use self::query::{QueryCounter, RecordCounter};
 use super::rule::{cluster_selectors, show_clusters};
 use crate::documents::string_schema;
 use crate::documents::typed::Typed;
+use crate::documents::variants::same_variants;
 use crate::{Document, FieldError, Fields, Filter, Span, Text};
 
 /// Defines what to measure, where and how often.
@@ -202,32 +203,8 @@ impl PartialSchema for Parse {
 
 impl ToSchema for Parse {}
 
-impl From<Parse> for rscaler_model::Parse {
-    fn from(parse: Parse) -> Self {
-        match parse {
-            Parse::Number => rscaler_model::Parse::Number,
-            Parse::Pairs => rscaler_model::Parse::Pairs,
-            Parse::Json => rscaler_model::Parse::Json,
-            Parse::Nagios => rscaler_model::Parse::Nagios,
-            Parse::Prometheus => rscaler_model::Parse::Prometheus,
-            Parse::Metrics => rscaler_model::Parse::Metrics,
-            Parse::Regex(pattern) => rscaler_model::Parse::Regex(pattern),
-        }
-    }
-}
-
-impl From<rscaler_model::Parse> for Parse {
-    fn from(parse: rscaler_model::Parse) -> Self {
-        match parse {
-            rscaler_model::Parse::Number => Parse::Number,
-            rscaler_model::Parse::Pairs => Parse::Pairs,
-            rscaler_model::Parse::Json => Parse::Json,
-            rscaler_model::Parse::Nagios => Parse::Nagios,
-            rscaler_model::Parse::Prometheus => Parse::Prometheus,
-            rscaler_model::Parse::Metrics => Parse::Metrics,
-            rscaler_model::Parse::Regex(pattern) => Parse::Regex(pattern),
-        }
-    }
+same_variants! {
+    Parse { Number, Pairs, Json, Nagios, Prometheus, Metrics, Regex(pattern) }
 }
 
 impl From<CounterSource> for rscaler_model::CounterSource {

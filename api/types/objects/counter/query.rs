@@ -4,6 +4,7 @@ use rscaler_promql::{Query, ValueType};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::documents::fields::same_fields;
 use crate::documents::variants::same_variants;
 use crate::objects::rule::is_zero;
 use crate::{FieldError, Span};
@@ -122,16 +123,8 @@ fn grafana_variable(query: &str) -> Option<&str> {
     })
 }
 
-impl From<QueryCounter> for rscaler_model::QueryCounter {
-    fn from(QueryCounter { query, scope, default }: QueryCounter) -> Self {
-        rscaler_model::QueryCounter { query, scope: scope.into(), default }
-    }
-}
-
-impl From<&rscaler_model::QueryCounter> for QueryCounter {
-    fn from(counter: &rscaler_model::QueryCounter) -> Self {
-        QueryCounter { query: counter.query.clone(), scope: counter.scope.into(), default: counter.default }
-    }
+same_fields! {
+    QueryCounter { query, scope: QueryScope, default }
 }
 
 #[cfg(test)]

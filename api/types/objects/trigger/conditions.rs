@@ -10,6 +10,7 @@ use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use crate::Span;
+use crate::documents::fields::same_fields;
 use crate::documents::string_schema;
 use crate::documents::variants::same_variants;
 
@@ -172,53 +173,10 @@ same_variants! {
     Operator { Greater, GreaterOrEqual, Less, LessOrEqual, Equal, NotEqual }
     Aggregate { Each, Avg, Min, Max, Sum, Count }
     Per { Trigger, Node, Series }
+    Match = Matching { Any, All }
+    NoData { Ignore, FireAfter(after) }
 }
 
-impl From<&rscaler_model::Condition> for Condition {
-    fn from(condition: &rscaler_model::Condition) -> Self {
-        let rscaler_model::Condition { counter, instance, op, threshold, recover } = condition.clone();
-        Condition { counter, instance, op: op.into(), threshold, recover }
-    }
-}
-
-impl From<Condition> for rscaler_model::Condition {
-    fn from(Condition { counter, instance, op, threshold, recover }: Condition) -> Self {
-        rscaler_model::Condition { counter, instance, op: op.into(), threshold, recover }
-    }
-}
-
-impl From<rscaler_model::Matching> for Match {
-    fn from(matching: rscaler_model::Matching) -> Self {
-        match matching {
-            rscaler_model::Matching::Any => Match::Any,
-            rscaler_model::Matching::All => Match::All,
-        }
-    }
-}
-
-impl From<Match> for rscaler_model::Matching {
-    fn from(matching: Match) -> Self {
-        match matching {
-            Match::Any => rscaler_model::Matching::Any,
-            Match::All => rscaler_model::Matching::All,
-        }
-    }
-}
-
-impl From<rscaler_model::NoData> for NoData {
-    fn from(no_data: rscaler_model::NoData) -> Self {
-        match no_data {
-            rscaler_model::NoData::Ignore => NoData::Ignore,
-            rscaler_model::NoData::FireAfter(after) => NoData::FireAfter(after.into()),
-        }
-    }
-}
-
-impl From<NoData> for rscaler_model::NoData {
-    fn from(no_data: NoData) -> Self {
-        match no_data {
-            NoData::Ignore => rscaler_model::NoData::Ignore,
-            NoData::FireAfter(after) => rscaler_model::NoData::FireAfter(after.into()),
-        }
-    }
+same_fields! {
+    Condition { counter, instance, op: Operator, threshold, recover }
 }
