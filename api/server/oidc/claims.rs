@@ -33,7 +33,33 @@ const LISTED_MAX: usize = 20;
 pub(crate) struct Person {
     pub(crate) name: String,
     /// As the provider names them, or why there are none.
-    pub(crate) groups: Result<Vec<String>, String>,
+    pub(crate) groups: Result<Vec<String>, NoGroups>,
+}
+
+/// Why the claims contain no groups. In the messages, "it" is the provider.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum NoGroups {
+    #[error("it has sent no groups in the claim `{claim}`")]
+    NotSent { claim: String },
+    #[error("it has not verified the `{claim}` of this person")]
+    Unverified { claim: String },
+    #[error(
+        "this person has too many groups for a token; let it send only the groups that are assigned to the application"
+    )]
+    TooMany,
+    #[error(
+        "it has sent no groups in the claim `{claim}`; in Keycloak, turn on `Add to ID token` at the mapper of these roles"
+    )]
+    KeycloakRolesNotSent { claim: String },
+    #[error("it has sent no groups in the claim `{claim}`; add `groups` to `scopes`")]
+    ScopeMissing { claim: String },
+    #[error("it has sent no groups in the claim `{claim}`, only {}", quoted_claims(.others))]
+    OnlyOtherClaims { claim: String, others: Vec<String> },
+}
+
+/// Lists the names of claims for a message. They come from the provider, so they are shortened and made safe to show.
+fn quoted_claims(names: &[String]) -> String {
+    Vec::from_iter(names.iter().map(|name| format!("`{:.80}`", name.replace(misleads, " ")))).join(", ")
 }
 
 /// The claims of an ID token, and perhaps of the endpoint `userinfo`.
@@ -79,25 +105,26 @@ impl Claims {
         Ok(Person { name: name.to_string(), groups })
     }
 
-    fn why_no_groups(&self, provider: &IdentityProvider, offers_groups: bool) -> String {
-        let name = provider.groups_claim.as_str();
-        let none = format!("it has sent no groups in the claim `{name}`");
-        if self.trusted(name).is_some() {
-            none
-        } else if self.0.contains_key(name) {
-            format!("it has not verified the `{name}` of this person")
-        } else if self.is_elsewhere(name) {
-            "this person has too many groups for a token; let it send only the groups that are assigned to the application"
-                .to_string()
-        } else if name.starts_with("realm_access.") || name.starts_with("resource_access.") {
-            format!("{none}; in Keycloak, turn on `Add to ID token` at the mapper of these roles")
+    fn why_no_groups(&self, provider: &IdentityProvider, offers_groups: bool) -> NoGroups {
+        let claim = provider.groups_claim.clone();
+        if self.trusted(&claim).is_some() {
+            NoGroups::NotSent { claim }
+        } else if self.0.contains_key(&claim) {
+            NoGroups::Unverified { claim }
+        } else if self.is_elsewhere(&claim) {
+            NoGroups::TooMany
+        } else if claim.starts_with("realm_access.") || claim.starts_with("resource_access.") {
+            NoGroups::KeycloakRolesNotSent { claim }
         } else if offers_groups && !provider.scopes.iter().any(|scope| scope == "groups") {
-            format!("{none}; add `groups` to `scopes`")
+            NoGroups::ScopeMissing { claim }
         } else {
-            let sent = self.0.keys().filter(|name| !OF_THE_TOKEN.contains(&name.as_str())).take(LISTED_MAX);
-            let sent: Vec<String> =
-                sent.map(|name| format!("`{:.80}`", name.replace(misleads, " "))).collect();
-            if sent.is_empty() { none } else { format!("{none}, only {}", sent.join(", ")) }
+            let others = self.0.keys().filter(|name| !OF_THE_TOKEN.contains(&name.as_str()));
+            let others = Vec::from_iter(others.take(LISTED_MAX).cloned());
+            if others.is_empty() {
+                NoGroups::NotSent { claim }
+            } else {
+                NoGroups::OnlyOtherClaims { claim, others }
+            }
         }
     }
 }
@@ -179,7 +206,7 @@ mod tests {
                 all.complete(claims(more).0);
                 let Person { name, groups } = read(claim, &all);
                 assert_eq!(name, "1");
-                assert!(groups.unwrap_err().contains("not verified"), "{claim}");
+                assert!(groups.unwrap_err().to_string().contains("not verified"), "{claim}");
             }
         }
     }

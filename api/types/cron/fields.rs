@@ -20,7 +20,26 @@ const FIELDS: [(&str, &str); 5] = [
     ("day of the week", "`0`, `mon-fri`, `friL` (the last) or `tue#2` (the second)"),
 ];
 
-/// Its times are in UTC, which stands for the local clock.
+/// Why the five fields of a crontab can't be read.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum InvalidFields {
+    #[error("give five fields ({}), such as `0 7 * * 1-5`", field_names())]
+    WrongCount,
+    /// The `reason` comes from `cronexpr`.
+    #[error("the {field} is `{text:.80}`: {reason}")]
+    WrongValue { field: &'static str, text: String, reason: String },
+    #[error("the {field} is `{text:.80}`: write it like {examples}")]
+    Malformed { field: &'static str, text: String, examples: &'static str },
+    /// Each field is valid alone, but `cronexpr` refuses them together.
+    #[error("{0}")]
+    WrongCombination(cronexpr::Error),
+}
+
+fn field_names() -> String {
+    FIELDS.map(|(name, _)| name).join(", ")
+}
+
+/// The parsed fields. They work with UTC times, which the caller uses to represent the local time.
 pub(super) struct Fields {
     /// Minutes, hours and months, on every day.
     clock: Crontab,
@@ -29,17 +48,16 @@ pub(super) struct Fields {
 }
 
 impl Fields {
-    /// # Errors
-    /// Which field is wrong, and why.
-    pub(super) fn new(times: &str) -> Result<Fields, String> {
+    pub(super) fn new(times: &str) -> Result<Fields, InvalidFields> {
         let given: Vec<&str> = times.split_ascii_whitespace().take(FIELDS.len() + 1).collect();
         let [minute, hour, day, month, weekday] = given[..] else {
-            let names = FIELDS.map(|(name, _)| name).join(", ");
-            return Err(format!("give five fields ({names}), such as `0 7 * * 1-5`"));
+            return Err(InvalidFields::WrongCount);
         };
         match (parse([minute, hour, "*", month, "*"]), parse(["0", "0", day, "*", weekday])) {
             (Ok(clock), Ok(days)) => Ok(Fields { clock, days }),
-            (Err(error), _) | (_, Err(error)) => Err(blame(&given).unwrap_or_else(|| error.to_string())),
+            (Err(error), _) | (_, Err(error)) => {
+                Err(first_invalid_field(&given).unwrap_or(InvalidFields::WrongCombination(error)))
+            }
         }
     }
 
@@ -78,18 +96,22 @@ fn parse(fields: [&str; 5]) -> Result<Crontab, cronexpr::Error> {
     cronexpr::parse_crontab(&format!("{} UTC", fields.join(" ")))
 }
 
-/// Names the first field that is wrong. The library's own message shows a text that the user has not written.
-fn blame(given: &[&str]) -> Option<String> {
-    given.iter().zip(FIELDS).enumerate().find_map(|(at, (&text, (name, examples)))| {
-        let error =
-            parse(std::array::from_fn(|field| if field == at { text } else { "*" })).err()?.to_string();
-        Some(match error.rsplit_once("^ ") {
-            Some((_, why)) if why != "malformed expression" => {
-                format!("the {name} is `{text:.80}`: {}", why.replace("..=", " to "))
+/// Finds the first field that is wrong, by parsing each field alone. The message of `cronexpr` is not shown as a whole, because it
+/// quotes the rearranged text that [`Fields::new`] has parsed, which the user has not written.
+fn first_invalid_field(given: &[&str]) -> Option<InvalidFields> {
+    for (position, (&text, (field, examples))) in given.iter().zip(FIELDS).enumerate() {
+        let mut alone = ["*"; 5];
+        alone[position] = text;
+        let Err(error) = parse(alone) else { continue };
+        let text = text.to_string();
+        return Some(match error.to_string().rsplit_once("^ ") {
+            Some((_, reason)) if reason != "malformed expression" => {
+                InvalidFields::WrongValue { field, text, reason: reason.replace("..=", " to ") }
             }
-            _ => format!("the {name} is `{text:.80}`: write it like {examples}"),
-        })
-    })
+            _ => InvalidFields::Malformed { field, text, examples },
+        });
+    }
+    None
 }
 
 #[cfg(test)]
@@ -152,7 +174,7 @@ mod tests {
             ("0 0 * * L", "the day of the week is `L`: write it like `0`"),
             ("0 0 * *", "give five fields"),
         ] {
-            let error = Fields::new(cron).err().unwrap();
+            let error = Fields::new(cron).err().unwrap().to_string();
             assert!(error.starts_with(expected) && !error.contains("UTC"), "{error}");
         }
     }

@@ -28,7 +28,7 @@ impl Cron {
     /// The field that is wrong (`cron` or `time_zone`), and why.
     pub fn new(times: &str, time_zone: &str) -> Result<Cron, (&'static str, String)> {
         Ok(Cron {
-            fields: Fields::new(times).map_err(|why| ("cron", why))?,
+            fields: Fields::new(times).map_err(|error| ("cron", error.to_string()))?,
             zone: TimeZone::get(time_zone).map_err(|_| {
                 ("time_zone", format!("there is no time zone `{time_zone}`: write it like `Europe/Madrid`"))
             })?,

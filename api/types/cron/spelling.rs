@@ -31,18 +31,21 @@ const FIELDS: [Field; 5] = [
     Field { first: 0, count: 7, names: WEEKDAYS },
 ];
 
+/// The text begins with `@`, but is none of the known nicknames.
+#[derive(Debug, PartialEq, thiserror::Error)]
+#[error("give five fields, such as `0 7 * * 1-5`, or one of {}", nicknames())]
+pub(crate) struct UnknownNickname;
+
+fn nicknames() -> String {
+    NICKNAMES.map(|(nickname, _)| nickname).join(", ")
+}
+
 /// Writes out nicknames, `?`, a step of a whole hour or day, and ranges that wrap, and shortens names to three letters. Any other
 /// text is returned as it is.
-///
-/// # Errors
-/// A nickname is not known.
-pub(crate) fn normalize(times: &str) -> Result<String, String> {
+pub(crate) fn normalize(times: &str) -> Result<String, UnknownNickname> {
     if times.trim_start().starts_with('@') {
         let found = NICKNAMES.iter().find(|(nickname, _)| nickname.eq_ignore_ascii_case(times.trim()));
-        return found.map(|(_, fields)| (*fields).to_string()).ok_or_else(|| {
-            let nicknames = NICKNAMES.map(|(nickname, _)| nickname).join(", ");
-            format!("give five fields, such as `0 7 * * 1-5`, or one of {nicknames}")
-        });
+        return found.map(|(_, fields)| (*fields).to_string()).ok_or(UnknownNickname);
     }
     let given: Vec<&str> = times.split_whitespace().take(FIELDS.len() + 1).collect();
     if given.len() != FIELDS.len() || times.len() > BYTES_MAX {
@@ -146,7 +149,7 @@ mod tests {
     #[test]
     fn unclear_times_are_refused() {
         for typed in ["@reboot", "@every 5m", "@daily 3"] {
-            assert!(normalize(typed).is_err_and(|why| why.contains("@hourly")), "{typed}");
+            assert!(normalize(typed).is_err_and(|error| error.to_string().contains("@hourly")), "{typed}");
         }
         for typed in ["0 3 28-4/2 * *", "0 24-2 * * *", "0 3 * * sa-su", "0 3 * * sat-sun/0", "0 0 3 * * *"] {
             assert!(normalize(typed).is_ok_and(|stored| Cron::new(&stored, "UTC").is_err()), "{typed}");

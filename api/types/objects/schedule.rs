@@ -158,7 +158,7 @@ impl ScheduleTimes {
             (Some(cron), zone, None) => {
                 let time_zone = zone.unwrap_or_else(|| "UTC".to_string());
                 // Each is checked alone, so that a mistake in one does not hide one in the other.
-                let cron = normalize(&cron).map_err(|why| ("cron", why));
+                let cron = normalize(&cron).map_err(|error| ("cron", error.to_string()));
                 let cron = cron.and_then(|cron| Cron::new(&cron, "UTC").map(|_| cron));
                 match (cron, Cron::new("0 0 * * *", &time_zone).err()) {
                     (Ok(cron), None) => Times::Cron { cron, time_zone },

@@ -114,7 +114,7 @@ fn basis(
                 let named: Vec<String> = theirs.iter().take(10).map(|group| quoted_group(group)).collect();
                 format!("identity-provider `{name}` lists none of the groups {}", named.join(", "))
             }
-            Err(why) => why.clone(),
+            Err(no_groups) => no_groups.to_string(),
         };
         let detail = format!("`{name}` knows `{}`, who has no role here: {why}", person.name);
         request.ctx.refusals().count(request.origin_of(actor, None), format!("a log-in: {detail}"));

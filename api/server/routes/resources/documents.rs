@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use rscaler_model::{Kind, Name};
+use rscaler_model::{InvalidName, Kind, Name};
 use serde_json::Value;
 use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, Schema, Type};
@@ -86,8 +86,8 @@ pub(super) fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
     for (position, body) in documents.into_iter().enumerate() {
         let (kind, name) = match kind_and_name(&body) {
             Ok(identity) => identity,
-            Err((field, detail)) => {
-                errors.push(FieldError::new(format!("/{position}{field}"), detail));
+            Err(error) => {
+                errors.push(FieldError::new(format!("/{position}{}", error.pointer()), error.to_string()));
                 continue;
             }
         };
@@ -106,41 +106,72 @@ pub(super) fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
     if errors.is_empty() { Ok(wanted) } else { Err(Problem::invalid(errors)) }
 }
 
-/// An error is the pointer of a field within the document, and what is wrong with that field.
-fn kind_and_name(body: &Value) -> Result<(Kind, Name), (&'static str, String)> {
-    if !body.is_object() {
-        return Err(("", "a document must be an object with `kind` and `name`".to_string()));
-    }
-    let kind = kind_of_document(body).map_err(|detail| ("/kind", detail))?;
-    let name = name_of_document(body).map_err(|detail| ("/name", detail))?;
-    Ok((kind, name))
+/// Why the kind or the name of a document can't be determined.
+#[derive(Debug, thiserror::Error)]
+enum IdentityError {
+    #[error("a document must be an object with `kind` and `name`")]
+    NotAnObject,
+    #[error("this field is needed: one of {}", kinds())]
+    MissingKind,
+    #[error(
+        "this field is needed: if this is a file of the JMX exporter, remove the line `---` between it and its counter"
+    )]
+    RulesWithoutKind,
+    #[error("there is no kind `{given}`: did you mean `{meant}`?")]
+    MisspeltKind { given: String, meant: Kind },
+    #[error("there is no kind `{given}`: it is one of {}", kinds())]
+    UnknownKind { given: String },
+    #[error("this field is needed")]
+    MissingName,
+    #[error("a name must be text, such as web-01")]
+    NameNotText,
+    #[error("{0}")]
+    InvalidName(InvalidName),
 }
 
-fn kind_of_document(body: &Value) -> Result<Kind, String> {
+impl IdentityError {
+    /// The JSON pointer to the wrong field, within the document.
+    fn pointer(&self) -> &'static str {
+        match self {
+            Self::NotAnObject => "",
+            Self::MissingKind
+            | Self::RulesWithoutKind
+            | Self::MisspeltKind { .. }
+            | Self::UnknownKind { .. } => "/kind",
+            Self::MissingName | Self::NameNotText | Self::InvalidName(_) => "/name",
+        }
+    }
+}
+
+fn kind_and_name(body: &Value) -> Result<(Kind, Name), IdentityError> {
+    if !body.is_object() {
+        return Err(IdentityError::NotAnObject);
+    }
+    Ok((kind_of_document(body)?, name_of_document(body)?))
+}
+
+fn kind_of_document(body: &Value) -> Result<Kind, IdentityError> {
     let Some(given) = body.get("kind").and_then(Value::as_str) else {
         if body.get("rules").is_some() {
-            let hint =
-                "if this is a file of the JMX exporter, remove the line `---` between it and its counter";
-            return Err(format!("this field is needed: {hint}"));
+            return Err(IdentityError::RulesWithoutKind);
         }
-        return Err(format!("this field is needed: one of {}", kinds()));
+        return Err(IdentityError::MissingKind);
     };
     if let Some(kind) = Kind::ALL.into_iter().find(|kind| kind.as_str() == given) {
         return Ok(kind);
     }
     let given: String = given.chars().take(40).collect();
-    let hint = match Kind::meant_by(&given) {
-        Some(kind) => format!("did you mean `{kind}`?"),
-        None => format!("it is one of {}", kinds()),
-    };
-    Err(format!("there is no kind `{given}`: {hint}"))
+    Err(match Kind::meant_by(&given) {
+        Some(meant) => IdentityError::MisspeltKind { given, meant },
+        None => IdentityError::UnknownKind { given },
+    })
 }
 
-fn name_of_document(body: &Value) -> Result<Name, String> {
+fn name_of_document(body: &Value) -> Result<Name, IdentityError> {
     match body.get("name") {
-        None => Err("this field is needed".to_string()),
-        Some(Value::String(given)) => Name::new(given).map_err(|error| error.to_string()),
-        Some(_) => Err("a name must be text, such as web-01".to_string()),
+        None => Err(IdentityError::MissingName),
+        Some(Value::String(given)) => Name::new(given).map_err(IdentityError::InvalidName),
+        Some(_) => Err(IdentityError::NameNotText),
     }
 }
 

@@ -229,7 +229,7 @@ impl ScalingRule {
                 rscaler_model::ScalingRule::Forecast { ahead: ahead.into(), act }
             }
             ScalingRule::Schedule { cron, time_zone, min, max, desired } => {
-                let cron = normalize(&cron).map_err(|why| ("cron", why))?;
+                let cron = normalize(&cron).map_err(|error| ("cron", error.to_string()))?;
                 Cron::new(&cron, &time_zone)?;
                 rscaler_model::ScalingRule::Schedule { cron, time_zone, min, max, desired }
             }

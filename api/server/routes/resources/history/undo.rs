@@ -20,14 +20,29 @@ use crate::routes::versioned;
 
 /// How far back the changes of one object are searched for a version.
 const CHANGES_MAX: usize = 10_000;
-const NOT_KEPT: &str = "its earlier fields are not kept";
 
 /// What is done about one object.
 struct Reversal {
     kind: Kind,
     name: Name,
-    /// The error says why the object stays as it is.
-    change: Result<Reversed, String>,
+    change: Result<Reversed, Irreversible>,
+}
+
+/// Why the change of an object can't be undone. The object then stays as it is.
+#[derive(Debug, thiserror::Error)]
+enum Irreversible {
+    #[error("its earlier fields are not kept")]
+    FieldsNotKept,
+    #[error("its earlier secret or password is not kept; enter it again")]
+    SecretNotKept,
+    #[error("its earlier content was too large to be kept")]
+    ContentNotKept,
+    #[error("it was changed again later; see `rscaler history {kind} {name}`")]
+    ChangedLater { kind: Kind, name: Name },
+    #[error("deleting it could not be undone; use `rscaler delete`")]
+    DeletionWouldBeFinal,
+    #[error("access that was changed or revoked is never brought back")]
+    GrantsAccess,
 }
 
 /// A change that reverses another one.
@@ -130,7 +145,7 @@ fn visible_event(request: &Request, id: EventId) -> Result<Arc<Event>, Problem> 
     found.ok_or_else(|| Problem::not_found("change", id))
 }
 
-fn unchanged(request: &Request, kind: Kind, name: &Name, why: &str) -> Applied {
+fn unchanged(request: &Request, kind: Kind, name: &Name, why: &Irreversible) -> Applied {
     let version =
         request.ctx.handle().read(|state| state.object(kind, name).map(|object| object.meta.version));
     Applied {
@@ -214,7 +229,7 @@ fn versions(
 }
 
 /// The change that reverses an event, unless it would also reverse what was done later.
-fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result<Reversed, String> {
+fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result<Reversed, Irreversible> {
     let is_deletion = matches!(event.kind, EventKind::Deleted(..));
     let deleted = if is_deletion { state.deleted_object(kind, name, event.at) } else { None };
     let (before, after) = match (&event.revision, deleted) {
@@ -224,7 +239,7 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
         }
         (Some(Revision::Object(before, after)), _) => (before.as_ref(), after.as_ref()),
         (_, Some(whole)) => (Some(whole), None),
-        _ => return Err(NOT_KEPT.to_string()),
+        _ => return Err(Irreversible::FieldsNotKept),
     };
     let present = state.object(kind, name);
     let is_as_left = match (present, after) {
@@ -232,7 +247,7 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
         (present, after) => present.is_none() && after.is_none(),
     };
     if !is_as_left {
-        return Err(format!("it was changed again later; see `rscaler history {kind} {name}`"));
+        return Err(Irreversible::ChangedLater { kind, name: name.clone() });
     }
     match (before, present) {
         (Some(before), _) => put_back(state, name, before, std::slice::from_ref(event)),
@@ -242,7 +257,7 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
             let expect = Expect::Version(created.meta.version);
             Ok(Reversed { change: Change::Delete { kind, name: name.clone(), expect }, uid: None })
         }
-        (None, _) => Err("deleting it could not be undone; use `rscaler delete`".to_string()),
+        (None, _) => Err(Irreversible::DeletionWouldBeFinal),
     }
 }
 
@@ -284,16 +299,21 @@ fn with_same_values<'a>(
 }
 
 /// The change that makes an object what it was in a revision. `since` are its changes after that.
-fn put_back(state: &State, name: &Name, earlier: &Object, since: &[Arc<Event>]) -> Result<Reversed, String> {
+fn put_back(
+    state: &State,
+    name: &Name,
+    earlier: &Object,
+    since: &[Arc<Event>],
+) -> Result<Reversed, Irreversible> {
     let kind = earlier.spec.kind();
     if kind.is_of_access() {
-        return Err("access that was changed or revoked is never brought back".to_string());
+        return Err(Irreversible::GrantsAccess);
     }
     let present = state.object(kind, name);
     let mut spec = earlier.spec.clone();
     if !spec.sealed(name).is_empty() {
         let same = with_same_values(state, name, earlier, since);
-        let same = same.ok_or("its earlier secret or password is not kept; enter it again")?;
+        let same = same.ok_or(Irreversible::SecretNotKept)?;
         for (value, (_, kept)) in spec.sealed_mut().into_iter().zip(same.spec.sealed(name)) {
             value.clone_from(kept);
         }
@@ -305,7 +325,7 @@ fn put_back(state: &State, name: &Name, earlier: &Object, since: &[Arc<Event>]) 
         let found =
             versions.find(|(version, _)| *version == earlier.meta.version).map(|(_, file)| file.content);
         let found = found.filter(|found| Revision::summary_of(found).as_bytes() == &content[..]);
-        *content = found.ok_or("its earlier content was too large to be kept")?;
+        *content = found.ok_or(Irreversible::ContentNotKept)?;
     }
     let change = Change::Put {
         name: name.clone(),

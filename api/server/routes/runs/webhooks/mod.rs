@@ -47,8 +47,8 @@ async fn deliver(mut request: Request) -> Answer {
     for wanted in payload.select(&job) {
         let started = match wanted {
             Ok(Ok(wanted)) => start(&request, &name, wanted, &mut warnings).await,
-            Ok(Err(why)) => {
-                answer.ignored.push(why);
+            Ok(Err(reason)) => {
+                answer.ignored.push(reason.to_string());
                 continue;
             }
             Err(problem) => Err(problem),

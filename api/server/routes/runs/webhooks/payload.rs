@@ -40,8 +40,25 @@ pub(super) struct Wanted {
     pub(super) delivery: Delivery,
 }
 
+/// Why a valid request starts no run. The sender gets this reason in a successful response.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Ignored {
+    #[error("a ping starts no run; the secret is right")]
+    Ping,
+    #[error("the webhook takes only these events: {}", .accepted.join(", "))]
+    OtherEvent { accepted: Vec<String> },
+    #[error("a deleted ref starts no run, unless `match` has `deleted: \"true\"`")]
+    DeletedRef,
+    #[error("no alert fires")]
+    NoFiringAlert,
+    #[error("the body has no field `{path}`")]
+    MissingField { path: String },
+    #[error("`{path}` is not {}", .patterns.join(" or "))]
+    NoMatch { path: String, patterns: Vec<String> },
+}
+
 /// A run, or why the webhook does not select it. An error if it is selected, but lacks a value.
-type Selection = Result<Result<Wanted, String>, Problem>;
+type Selection = Result<Result<Wanted, Ignored>, Problem>;
 
 impl Payload {
     pub(super) fn read(headers: &HeaderMap, bytes: &[u8]) -> Result<Payload, Problem> {
@@ -68,19 +85,14 @@ impl Payload {
     pub(super) fn select(&self, job: &Job) -> Vec<Selection> {
         let Some(webhook) = &job.webhook else { return Vec::new() };
         match self.event.as_deref() {
-            Some("ping") => return ignored("a ping starts no run; the secret is right"),
+            Some("ping") => return ignored(Ignored::Ping),
             _ if webhook.events.is_empty() => {}
             Some(event) if is_among(&webhook.events, event) => {}
-            _ => {
-                return ignored(&format!(
-                    "the webhook takes only these events: {}",
-                    webhook.events.join(", ")
-                ));
-            }
+            _ => return ignored(Ignored::OtherEvent { accepted: webhook.events.clone() }),
         }
         let is_deletion = self.event.as_deref() == Some("delete") || deletes_ref(&self.body) == Some(true);
         if is_deletion && !asks_for_deletions(webhook, self.event.as_deref()) {
-            return ignored("a deleted ref starts no run, unless `match` has `deleted: \"true\"`");
+            return ignored(Ignored::DeletedRef);
         }
         if !self.has_alerts() {
             return vec![Fields { body: &self.body, alert: None }.select(
@@ -114,7 +126,7 @@ impl Payload {
             Fields { body: &body, alert }.select(job, webhook, delivery_of(alerts))
         };
         match alerts.len() {
-            0 => ignored("no alert fires"),
+            0 => ignored(Ignored::NoFiringAlert),
             count if count > Delivery::IDS_MAX => {
                 vec![Err(Problem::too_large(format!(
                     "at most {} alerts at once: set `max_alerts`",
@@ -127,8 +139,8 @@ impl Payload {
     }
 }
 
-fn ignored(why: &str) -> Vec<Selection> {
-    vec![Ok(Err(why.to_string()))]
+fn ignored(reason: Ignored) -> Vec<Selection> {
+    vec![Ok(Err(reason))]
 }
 
 /// Parses a body, unless that would take many times its size.
@@ -209,11 +221,11 @@ struct Fields<'a> {
 impl Fields<'_> {
     fn select(&self, job: &Job, webhook: &JobWebhook, delivery: Delivery) -> Selection {
         for (path, patterns) in &webhook.conditions {
-            match self.text(path) {
-                Ok(Some(text)) if is_among(patterns, &text) => {}
-                Ok(None) => return Ok(Err(format!("the body has no field `{path}`"))),
-                Ok(Some(_)) => return Ok(Err(format!("`{path}` is not {}", patterns.join(" or ")))),
-                Err(problem) => return Err(problem),
+            let Some(text) = self.text(path)? else {
+                return Ok(Err(Ignored::MissingField { path: path.clone() }));
+            };
+            if !is_among(patterns, &text) {
+                return Ok(Err(Ignored::NoMatch { path: path.clone(), patterns: patterns.clone() }));
             }
         }
         let mut with = Arguments::new();
@@ -307,7 +319,8 @@ mod tests {
             panic!()
         };
         let show = |selection: Selection| {
-            let Wanted { with, delivery, .. } = selection.map_err(|problem| problem.detail)??;
+            let selected = selection.map_err(|problem| problem.detail)?;
+            let Wanted { with, delivery, .. } = selected.map_err(|reason| reason.to_string())?;
             Ok((json!(with["value"]).as_str().unwrap().to_string(), delivery.ids))
         };
         Payload::read(&HeaderMap::new(), body.as_bytes())

@@ -37,6 +37,21 @@ pub(super) struct Series {
     samples: Range<usize>,
 }
 
+/// Why samples can't be stored, whoever sends them.
+#[derive(Debug, thiserror::Error)]
+enum Malformed<'a> {
+    #[error("a series has no valid `__name__`")]
+    InvalidMetricName,
+    #[error("a label of `{metric:.80}` is not UTF-8")]
+    LabelNotUtf8 { metric: &'a str },
+    #[error("`{metric:.80}` has a label without a name, or two with the same")]
+    InvalidLabelName { metric: &'a str },
+    #[error("`{metric:.80}`: its labels are too long")]
+    LabelsTooLong { metric: &'a str },
+    #[error("`{metric:.80}`: native histograms are not supported: send classic ones")]
+    NativeHistogram { metric: &'a str },
+}
+
 impl Sent {
     /// The metric and all labels but those of the origin, as `rscaler_series::labelled` writes them. It has `host`, though.
     pub(super) fn set(&self, series: &Series) -> &str {
@@ -73,7 +88,7 @@ pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
             if fits(&sets[from..], &origin) {
                 Ok((metric, origin))
             } else {
-                Err(format!("`{metric:.80}`: its labels are too long"))
+                Err(Malformed::LabelsTooLong { metric })
             }
         });
         let (lost, why) = match written {
@@ -84,17 +99,16 @@ pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
                 if histograms == 0 {
                     return;
                 }
-                (
-                    histograms,
-                    format!("`{metric:.80}`: native histograms are not supported: send classic ones"),
-                )
+                (histograms, Malformed::NativeHistogram { metric })
             }
             Err(why) => {
                 sets.truncate(from);
                 (samples.len() as u32 + histograms, why)
             }
         };
-        malformed.entry(metrics.number(metric_name(labels))).or_insert((0, why)).0 += lost;
+        let metric = metrics.number(metric_name(labels));
+        let (count, _) = malformed.entry(metric).or_insert_with(|| (0, why.to_string()));
+        *count += lost;
     })?;
     let metrics =
         metrics.all.into_iter().map(|metric| String::from_utf8_lossy(metric).into_owned()).collect();
@@ -118,7 +132,7 @@ fn split<'a>(
     labels: &[Label<'a>],
     utf8: &Utf8<'a>,
     others: &mut Vec<(&'a str, &'a str)>,
-) -> Result<(&'a str, Origin<&'a str>), String> {
+) -> Result<(&'a str, Origin<&'a str>), Malformed<'a>> {
     // `""` points to no memory, and with AVX-512 comparing it takes a hundred times as long as comparing a short text.
     let absent = &NAME[..0];
     let mut metric = absent;
@@ -127,14 +141,14 @@ fn split<'a>(
     others.clear();
     for (position, (name, value)) in labels.iter().enumerate() {
         let (Some(name), Some(value)) = (utf8.text(name), utf8.text(value)) else {
-            return Err(format!("a label of `{metric:.80}` is not UTF-8"));
+            return Err(Malformed::LabelNotUtf8 { metric });
         };
         // Senders sort the labels, so that the search is seldom needed.
         is_sorted &= position == 0 || labels[position - 1].0 < name.as_bytes();
         if name.is_empty()
             || !is_sorted && labels[..position].iter().any(|(other, _)| *other == name.as_bytes())
         {
-            return Err(format!("`{metric:.80}` has a label without a name, or two with the same"));
+            return Err(Malformed::InvalidLabelName { metric });
         }
         let [cluster, instance, job, node, host] = &mut origin;
         match name {
@@ -151,7 +165,7 @@ fn split<'a>(
         }
     }
     if metric.is_empty() || metric.contains('\0') {
-        return Err("a series has no valid `__name__`".to_string());
+        return Err(Malformed::InvalidMetricName);
     }
     Ok((metric, origin))
 }
