@@ -145,7 +145,8 @@ impl Caller {
             match kind {
                 // Skip the check for a secret in an unchanged `services` entry, so that somebody else's entry does not block every edit of
                 // the cluster.
-                Kind::Secret if pointer.starts_with("/services/") && goes_as_before(&name, before, spec) => {}
+                Kind::Secret
+                    if pointer.starts_with("/services/") && has_no_new_service_with(&name, before, spec) => {}
                 Kind::Action => self.may_use_stored(state, &name)?,
                 Kind::Job => {
                     self.may_use_steps(state, ADMINISTER, state.job(&name).map_or(&[], |job| &job.steps))?
@@ -323,7 +324,7 @@ fn instance_in(host: &Object) -> Option<(&Name, &String)> {
 }
 
 /// Whether each entry in the `services` of a cluster that has this secret was there before, or is ignored.
-fn goes_as_before(secret: &Name, before: Option<&Spec>, after: &Spec) -> bool {
+fn has_no_new_service_with(secret: &Name, before: Option<&Spec>, after: &Spec) -> bool {
     let (Some(Spec::Cluster(before)), Spec::Cluster(after)) = (before, after) else { return false };
     let mut entries = after.services.iter().filter(|entry| {
         entry.password.as_ref() == Some(secret)

@@ -296,17 +296,17 @@ impl Context {
         ends.is_some_and(|ends| ends <= if is_led { self.now() } else { self.now_at_latest() })
     }
 
-    /// Waits until `look` returns a value. This peer may lag behind the leader, so what a request has just changed may
+    /// Waits until `find` returns a value. This peer may lag behind the leader, so what a request has just changed may
     /// not be visible yet. Returns `None` if it takes more than a few seconds.
-    pub(crate) async fn wait_for<T>(&self, look: impl Fn(&State) -> Option<T>) -> Option<T> {
+    pub(crate) async fn wait_for<T>(&self, find: impl Fn(&State) -> Option<T>) -> Option<T> {
         let handle = &self.inner.handle;
-        if let Some(seen) = handle.read(&look) {
+        if let Some(seen) = handle.read(&find) {
             return Some(seen);
         }
         let mut committed = handle.subscribe();
         let deadline = Instant::now() + CATCH_UP_MAX;
         loop {
-            if let Some(seen) = handle.read(&look) {
+            if let Some(seen) = handle.read(&find) {
                 return Some(seen);
             }
             match tokio::time::timeout_at(deadline, committed.recv()).await {

@@ -24,7 +24,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The failures that are not recorded yet.
 #[derive(Default)]
 pub(crate) struct LoginFailures {
-    tally: Mutex<Tally>,
+    tally: Mutex<FailureCounts>,
     more: Notify,
 }
 
@@ -74,8 +74,8 @@ async fn record(handle: &Handle, closing: &CancellationToken, command: Command) 
     let request = RequestId::passing(rand::random());
     loop {
         let peer = Actor::Peer(handle.local());
-        let told = handle.submit_within(TIMEOUT, Some(request), peer, command.clone()).await;
-        let Err(error) = told else { return };
+        let submitted = handle.submit_within(TIMEOUT, Some(request), peer, command.clone()).await;
+        let Err(error) = submitted else { return };
         tracing::warn!(%error, "failed logins or refused requests could not be recorded as events yet");
         if matches!(error, SubmitError::Rejected(_)) || closing.is_cancelled() {
             return;
@@ -91,13 +91,13 @@ fn single_failure(address: IpAddr, user: Option<&Name>) -> FailedLogins {
 
 /// Failures per network address, for a limited number of addresses.
 #[derive(Default)]
-struct Tally {
+struct FailureCounts {
     places: BTreeMap<IpAddr, FailedLogins>,
     /// Failures from all other addresses.
     others: u32,
 }
 
-impl Tally {
+impl FailureCounts {
     fn add(&mut self, more: FailedLogins) {
         // One of the places is reserved for all other addresses.
         let place = more.address.map(network).filter(|place| {
@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn many_failures_are_a_few_records_whatever_the_names_and_places() {
-        let mut tally = Tally::default();
+        let mut tally = FailureCounts::default();
         for number in 0..100_000_u32 {
             let user = Name::new(&format!("user{}", number % 5)).unwrap();
             tally.add(single_failure([10, 0, 0, 9].into(), Some(&user)));

@@ -10,7 +10,7 @@ const COUNTS_MIN: Duration = Duration::from_secs(150);
 /// Repeated losses are reported for twice the time between them, but at most for this long.
 const COUNTS_MAX: Duration = Duration::from_secs(3600);
 /// If a sender had a sample stored within this time, its unwanted requests do not count as losses.
-const HEARD_FOR: Duration = Duration::from_secs(600);
+const RECENT_SUCCESS_WINDOW: Duration = Duration::from_secs(600);
 
 /// The losses of each sender. Only authenticated clients are recorded, so their number is bounded.
 #[derive(Default)]
@@ -47,7 +47,7 @@ impl LostSamples {
     pub(crate) fn note_unwanted(&self, sender: String, why: &str) {
         let mut all = self.0.lock();
         let own = all.entry(sender).or_default();
-        if own.stored.is_none_or(|at| at.elapsed() > HEARD_FOR) {
+        if own.stored.is_none_or(|at| at.elapsed() > RECENT_SUCCESS_WINDOW) {
             own.lose(why, true);
         }
     }

@@ -56,7 +56,7 @@ pub enum TerminalInput {
 /// A connection to a node for one person. It is used once, and ends when it or its future is dropped.
 #[async_trait::async_trait]
 pub trait NodeSession: Send {
-    /// Serves the SSH client at the other end of `stream`. When `stop` returns a reason, the client is told, and the connection
+    /// Serves the SSH client at the other end of `stream`. When `stop` returns a reason, the client gets that reason, and the connection
     /// ends within seconds.
     async fn serve_ssh(self: Box<Self>, stream: Box<dyn Duplex>, stop: BoxFuture<'static, String>);
 

@@ -115,9 +115,9 @@ impl Attempt<'_> {
             verified.map_err(|error| Error::Refused(causes(&error)))?.subject().clone()
         };
         let IdentityProvider { user_claim, groups_claim, .. } = self.provider;
-        let tells_groups = claims.trusted(groups_claim).is_some() || claims.is_elsewhere(groups_claim);
+        let reports_groups = claims.trusted(groups_claim).is_some() || claims.is_elsewhere(groups_claim);
         // Ask the `userinfo` endpoint for missing claims, because many providers leave them out of the ID token.
-        if (!tells_groups || claims.trusted(user_claim).is_none())
+        if (!reports_groups || claims.trusted(user_claim).is_none())
             && let Ok(request) = client.user_info(tokens.access_token().clone(), Some(subject))
         {
             let more: Result<UserInfoClaims<OtherClaims, CoreGenderClaim>, _> =
@@ -126,7 +126,7 @@ impl Attempt<'_> {
                 Ok(Ok(Value::Object(more))) => claims.complete(more),
                 Ok(_) => {}
                 // Continue without `userinfo`: the ID token has the groups, and its `sub` claim can name the person.
-                Err(error) if tells_groups => {
+                Err(error) if reports_groups => {
                     tracing::warn!(issuer = %self.provider.issuer, error = %causes(&error), "userinfo failed");
                 }
                 Err(error) => {

@@ -15,7 +15,7 @@ pub(crate) const FORWARDED_PREFIX: &str = "x-forwarded-prefix";
 /// Only proxies send these.
 const PROXY_HEADERS: [&str; 6] =
     [FORWARDED_FOR, FORWARDED_HOST, "x-forwarded-proto", "x-real-ip", "forwarded", "via"];
-/// If the sub-path began with one of these, requests without it could not be told from those with it.
+/// If the sub-path began with one of these, requests with and without it would look the same.
 const OWN_FOLDERS: [&str; 3] = ["api", "assets", "prometheus"];
 const PREFIX_BYTES_MAX: usize = 200;
 
@@ -124,7 +124,7 @@ pub(crate) fn forgotten_prefix<B>(
             own_url.parse::<Uri>().is_ok_and(|own| own.authority() == Some(&host) && own.path() == "/");
         public.host().is_some_and(|name| name.eq_ignore_ascii_case(host.host())) && is_same_port && !is_own
     });
-    // Unless it is told otherwise, nginx sends none of these headers, but speaks HTTP/1.0.
+    // By default, nginx sends none of these headers, but speaks HTTP/1.0.
     let is_forwarded =
         request.version() == Version::HTTP_10 || PROXY_HEADERS.iter().any(|name| headers.contains_key(*name));
     let has_base = strip_base_path(request.uri(), base).is_some();

@@ -225,8 +225,9 @@ impl Request {
 
     /// The media type of the body in lower case, without its parameters. `None` if the header is missing.
     pub(crate) fn media_type(&self) -> Result<Option<String>, Problem> {
-        let said = self.header(header::CONTENT_TYPE)?;
-        Ok(said.map(|said| said.split(';').next().unwrap_or("").trim().to_ascii_lowercase()))
+        let content_type = self.header(header::CONTENT_TYPE)?;
+        Ok(content_type
+            .map(|content_type| content_type.split(';').next().unwrap_or("").trim().to_ascii_lowercase()))
     }
 
     /// The id under which the result of the request is stored, if the client sent an `Idempotency-Key`. Requests with
@@ -294,7 +295,7 @@ impl Request {
         Err(Problem::unavailable("too many large requests at the same time: try again in a moment"))
     }
 
-    /// The length of the body, if the client has said it.
+    /// The length of the body, if the client has declared it.
     pub(crate) fn declared_bytes(&self) -> Option<u64> {
         self.headers.get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
     }

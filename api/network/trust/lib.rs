@@ -24,7 +24,7 @@ pub struct Error(String);
 pub fn named(pem: Option<&[u8]>) -> Result<ClientConfig, Error> {
     config(match pem {
         Some(pem) => listed(pem, Names::Right)?,
-        None => Judge::System(OnceLock::new()),
+        None => Policy::System(OnceLock::new()),
     })
 }
 
@@ -41,7 +41,7 @@ pub fn authority(pem: &[u8]) -> Result<ClientConfig, Error> {
 /// # Errors
 /// The TLS library has no safe version of the protocol.
 pub fn pinned(fingerprint: [u8; 32]) -> Result<ClientConfig, Error> {
-    config(Judge::Fingerprint(fingerprint))
+    config(Policy::Fingerprint(fingerprint))
 }
 
 /// Trusts every certificate.
@@ -49,7 +49,7 @@ pub fn pinned(fingerprint: [u8; 32]) -> Result<ClientConfig, Error> {
 /// # Errors
 /// The TLS library has no safe version of the protocol.
 pub fn anybody() -> Result<ClientConfig, Error> {
-    config(Judge::Nobody)
+    config(Policy::AcceptAll)
 }
 
 /// The SHA-256 of a certificate.
@@ -63,12 +63,12 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
-fn config(judge: Judge) -> Result<ClientConfig, Error> {
+fn config(policy: Policy) -> Result<ClientConfig, Error> {
     let provider = provider();
     let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()
         .map_err(|error| failed(&error))?;
-    let verifier = Arc::new(Verifier { provider, judge });
+    let verifier = Arc::new(Verifier { provider, policy });
     Ok(builder.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth())
 }
 
@@ -76,7 +76,7 @@ fn failed(error: &dyn fmt::Display) -> Error {
     Error(format!("TLS cannot be set up: {error}"))
 }
 
-fn listed(pem: &[u8], names: Names) -> Result<Judge, Error> {
+fn listed(pem: &[u8], names: Names) -> Result<Policy, Error> {
     let mut roots = RootCertStore::empty();
     let mut listed = Vec::new();
     for certificate in CertificateDer::pem_slice_iter(pem) {
@@ -90,18 +90,18 @@ fn listed(pem: &[u8], names: Names) -> Result<Judge, Error> {
     let inner = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider())
         .build()
         .map_err(|error| failed(&error))?;
-    Ok(Judge::Authority { inner, listed, names })
+    Ok(Policy::Authority { inner, listed, names })
 }
 
-/// Checks the certificate of a peer as its judge says. The handshake always proves that the peer has the private key of the
+/// Checks the certificate of a peer as its policy requires. The handshake always proves that the peer has the private key of the
 /// certificate.
 #[derive(Debug)]
 struct Verifier {
     provider: Arc<CryptoProvider>,
-    judge: Judge,
+    policy: Policy,
 }
 
-enum Judge {
+enum Policy {
     /// The certificates of the system are read when they are first needed, because plain HTTP must work on systems without any.
     System(OnceLock<Result<rustls_platform_verifier::Verifier, rustls::Error>>),
     /// `inner` accepts what the authorities signed. It does not accept a listed certificate that is no authority, such
@@ -112,7 +112,7 @@ enum Judge {
         names: Names,
     },
     Fingerprint([u8; 32]),
-    Nobody,
+    AcceptAll,
 }
 
 /// Whether a listed certificate must be for the host that is connected to.
@@ -122,9 +122,9 @@ enum Names {
     Right,
 }
 
-impl fmt::Debug for Judge {
+impl fmt::Debug for Policy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Judge")
+        f.write_str("Policy")
     }
 }
 
@@ -137,13 +137,13 @@ impl ServerCertVerifier for Verifier {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        match &self.judge {
-            Judge::System(inner) => {
+        match &self.policy {
+            Policy::System(inner) => {
                 let made = || rustls_platform_verifier::Verifier::new(Arc::clone(&self.provider));
                 let inner = inner.get_or_init(made).as_ref().map_err(Clone::clone)?;
                 inner.verify_server_cert(end_entity, intermediates, name, ocsp, now)
             }
-            Judge::Authority { inner, listed, names } => {
+            Policy::Authority { inner, listed, names } => {
                 let is_listed = || listed.iter().any(|one| one.as_ref() == end_entity.as_ref());
                 match inner.verify_server_cert(end_entity, intermediates, name, ocsp, now) {
                     // A listed certificate is trusted whoever issued it, but not after it has expired.
@@ -162,10 +162,10 @@ impl ServerCertVerifier for Verifier {
                     verified => verified,
                 }
             }
-            Judge::Fingerprint(wanted) if fingerprint(end_entity) != *wanted => {
+            Policy::Fingerprint(wanted) if fingerprint(end_entity) != *wanted => {
                 Err(CertificateError::ApplicationVerificationFailure.into())
             }
-            Judge::Fingerprint(_) | Judge::Nobody => Ok(ServerCertVerified::assertion()),
+            Policy::Fingerprint(_) | Policy::AcceptAll => Ok(ServerCertVerified::assertion()),
         }
     }
 

@@ -8,7 +8,7 @@ use super::Error;
 /// Claims that people may enter themselves, each with the claim that says whether the provider has verified it.
 const VERIFIED_BY: [(&str, &str); 2] =
     [("email", "email_verified"), ("phone_number", "phone_number_verified")];
-/// Claims about the token itself. Nobody looks for groups in them.
+/// Claims about the token itself. They never contain groups, so messages do not list them.
 const OF_THE_TOKEN: [&str; 14] = [
     "acr",
     "amr",

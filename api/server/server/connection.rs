@@ -19,7 +19,7 @@ use warp::http::{HeaderName, HeaderValue, Method, Request, StatusCode, header};
 use warp::reply::{Reply, Response};
 
 use super::guard::StallGuard;
-use super::idle::{Presence, Taken};
+use super::idle::{ConnectionActivity, TrackedBody};
 use super::pending_upgrade::PendingUpgrade;
 use super::upload::Upload;
 use crate::context::Context;
@@ -44,7 +44,7 @@ pub(super) struct Connection<S> {
     pub(super) watcher: Watcher,
     pub(super) address: SocketAddr,
     pub(super) proxies: TrustedProxies,
-    pub(super) presence: Arc<Presence>,
+    pub(super) activity: Arc<ConnectionActivity>,
     /// Whether its address has too many connections, so that every request gets an error.
     pub(super) is_crowd: bool,
 }
@@ -60,12 +60,12 @@ where
 {
     /// Serves requests until either side closes the connection, or until it is closed because it is idle.
     pub(super) async fn serve(self, stream: TcpStream) {
-        let presence = Arc::clone(&self.presence);
+        let activity = Arc::clone(&self.activity);
         let address = self.address;
         let idle_timeout = self.ctx.limits().idle_timeout;
         tokio::select! {
             biased;
-            () = presence.over(idle_timeout) => tracing::debug!(%address, "an idle connection is cut"),
+            () = activity.over(idle_timeout) => tracing::debug!(%address, "an idle connection is cut"),
             () = self.answer_requests(stream) => {}
         }
     }
@@ -109,7 +109,7 @@ where
         let ctx = self.ctx;
         let service = self.service;
         let address = self.address;
-        let presence = self.presence;
+        let activity = self.activity;
         let is_crowd = self.is_crowd;
         let proxies = self.proxies;
         let pending_upgrade = PendingUpgrade::default();
@@ -117,8 +117,8 @@ where
         let answers = service_fn(move |mut request: Request<Incoming>| {
             let ctx = ctx.clone();
             let service = service.clone();
-            let presence = Arc::clone(&presence);
-            let busy = presence.begin();
+            let activity = Arc::clone(&activity);
+            let busy = activity.begin();
             let next = next.clone();
             let address = proxies.client_address(address, request.headers());
             async move {
@@ -130,9 +130,9 @@ where
                 } else {
                     without_tls(&request)
                 };
-                next.set(&mut response, upgrade, &presence);
+                next.set(&mut response, upgrade, &activity);
                 let charge = response.extensions().get::<Arc<Charge>>().cloned();
-                Ok::<_, Infallible>(response.map(|body| Taken::new(body, busy, charge)))
+                Ok::<_, Infallible>(response.map(|body| TrackedBody::new(body, busy, charge)))
             }
         });
         let connection = http.serve_connection_with_upgrades(TokioIo::new(stream), answers).into_owned();

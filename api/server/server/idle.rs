@@ -29,12 +29,12 @@ struct IdleConnections {
 
 impl Idle {
     /// Adds a new connection. It is idle until the head of its first request has arrived.
-    pub(super) fn enter(&self, address: IpAddr) -> Arc<Presence> {
+    pub(super) fn enter(&self, address: IpAddr) -> Arc<ConnectionActivity> {
         let cut = CancellationToken::new();
         let whose = network(address);
         let place = self.insert(whose, cut.clone());
-        let work = Mutex::new(Work { requests: 0, since: Instant::now(), place });
-        Arc::new(Presence { idle: self.clone(), whose, cut, work })
+        let work = Mutex::new(ActivityState { requests: 0, since: Instant::now(), place });
+        Arc::new(ConnectionActivity { idle: self.clone(), whose, cut, work })
     }
 
     /// Closes the connection that has been idle for the longest time. Returns whether there was one.
@@ -73,14 +73,14 @@ impl Idle {
 }
 
 /// Tracks whether one open connection is busy or idle.
-pub(super) struct Presence {
+pub(super) struct ConnectionActivity {
     idle: Idle,
     whose: IpAddr,
     cut: CancellationToken,
-    work: Mutex<Work>,
+    work: Mutex<ActivityState>,
 }
 
-struct Work {
+struct ActivityState {
     /// The number of requests whose answers have not been read completely.
     requests: usize,
     /// When the connection became idle.
@@ -89,7 +89,7 @@ struct Work {
     place: u64,
 }
 
-impl Presence {
+impl ConnectionActivity {
     /// Starts a request. It ends when the returned value is dropped.
     pub(super) fn begin(self: &Arc<Self>) -> Busy {
         let mut work = self.work.lock();
@@ -121,23 +121,23 @@ impl Presence {
     }
 }
 
-impl Drop for Presence {
+impl Drop for ConnectionActivity {
     fn drop(&mut self) {
         self.idle.remove(self.work.get_mut().place);
     }
 }
 
 /// A request that has not ended.
-pub(super) struct Busy(Arc<Presence>);
+pub(super) struct Busy(Arc<ConnectionActivity>);
 
 impl Drop for Busy {
     fn drop(&mut self) {
-        let presence = &self.0;
-        let mut work = presence.work.lock();
+        let activity = &self.0;
+        let mut work = activity.work.lock();
         work.requests -= 1;
         if work.requests == 0 {
             work.since = Instant::now();
-            work.place = presence.idle.insert(presence.whose, presence.cut.clone());
+            work.place = activity.idle.insert(activity.whose, activity.cut.clone());
         }
     }
 }
@@ -147,7 +147,7 @@ impl Drop for Busy {
 const PIECE_BYTES: usize = 64 << 10;
 
 /// The body of an answer. The request ends when the client has read all of it.
-pub(super) struct Taken<B> {
+pub(super) struct TrackedBody<B> {
     body: B,
     /// The part that was read from `body`, but not passed on yet.
     rest: Bytes,
@@ -155,13 +155,13 @@ pub(super) struct Taken<B> {
     _busy: Busy,
 }
 
-impl<B> Taken<B> {
-    pub(super) fn new(body: B, busy: Busy, charge: Option<Arc<Charge>>) -> Taken<B> {
-        Taken { body, rest: Bytes::new(), charge, _busy: busy }
+impl<B> TrackedBody<B> {
+    pub(super) fn new(body: B, busy: Busy, charge: Option<Arc<Charge>>) -> TrackedBody<B> {
+        TrackedBody { body, rest: Bytes::new(), charge, _busy: busy }
     }
 }
 
-impl<B: Body<Data = Bytes> + Unpin> Body for Taken<B> {
+impl<B: Body<Data = Bytes> + Unpin> Body for TrackedBody<B> {
     type Data = Bytes;
     type Error = B::Error;
 

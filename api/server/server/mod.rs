@@ -80,7 +80,7 @@ impl Server {
     /// The address on which the server listens.
     ///
     /// # Errors
-    /// The operating system does not tell the address.
+    /// The operating system does not report the address.
     pub fn address(&self) -> io::Result<SocketAddr> {
         self.listener.local_addr()
     }
@@ -143,7 +143,7 @@ async fn serve(
             watcher: graceful.watcher(),
             address,
             proxies: proxies.clone(),
-            presence: idle.enter(address.ip()),
+            activity: idle.enter(address.ip()),
             is_crowd,
         };
         let metrics = ctx.metrics().clone();

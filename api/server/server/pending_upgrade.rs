@@ -7,7 +7,7 @@ use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use warp::reply::Response;
 
-use super::idle::{Busy, Presence};
+use super::idle::{Busy, ConnectionActivity};
 use crate::upgrade::{Upgrade, Work};
 
 /// The work that follows the HTTP part of an upgraded connection. The connection's own task runs it, so it still counts towards the
@@ -17,9 +17,14 @@ pub(super) struct PendingUpgrade(Arc<Mutex<Option<(OnUpgrade, Work, Busy)>>>);
 
 impl PendingUpgrade {
     /// Remembers the work if this response has some.
-    pub(super) fn set(&self, response: &mut Response, upgrade: OnUpgrade, presence: &Arc<Presence>) {
+    pub(super) fn set(
+        &self,
+        response: &mut Response,
+        upgrade: OnUpgrade,
+        activity: &Arc<ConnectionActivity>,
+    ) {
         if let Some(work) = Upgrade::take(response) {
-            *self.0.lock() = Some((upgrade, work, presence.begin()));
+            *self.0.lock() = Some((upgrade, work, activity.begin()));
         }
     }
 

@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_serve_is_told() {
+    fn unusable_tls_files_are_reported() {
         let good = Certificate::self_signed(&["localhost".to_string()]).unwrap();
         let other = Certificate::self_signed(&["localhost".to_string()]).unwrap();
         for (certificate, says) in [

@@ -108,9 +108,9 @@ mod tests {
             let mut stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
             let head = b"GET /healthz HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
             tokio::io::AsyncWriteExt::write_all(&mut stream, head).await.unwrap();
-            let mut said = String::new();
-            tokio::io::AsyncReadExt::read_to_string(&mut stream, &mut said).await.unwrap();
-            assert!(said.starts_with("HTTP/1.1 200") && said.ends_with("ok\n"), "{said}");
+            let mut response = String::new();
+            tokio::io::AsyncReadExt::read_to_string(&mut stream, &mut response).await.unwrap();
+            assert!(response.starts_with("HTTP/1.1 200") && response.ends_with("ok\n"), "{response}");
         };
         tokio::select! {
             never = answer_not_ready(&listener, None, "disk", known) => match never {},

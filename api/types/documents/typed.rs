@@ -46,8 +46,8 @@ impl<Of: DeserializeOwned + ToSchema, Rest: DeserializeOwned + ToSchema> Typed<O
                 // Serde expects an enum as an object with one field: the name of the variant.
                 let tagged = Map::from_iter([(name.clone(), Value::Object(fields))]);
                 read_beside::<Of>(Value::Object(tagged), &known).map_err(|error| {
-                    let misfits = misfits::<Of>(&name, &given);
-                    if misfits.is_empty() { vec![at_type(error)] } else { misfits }
+                    let field_errors = field_errors::<Of>(&name, &given);
+                    if field_errors.is_empty() { vec![at_type(error)] } else { field_errors }
                 })
             }
             Some(other) => read_beside::<Of>(other, &known).map_err(|error| vec![at_type(error)]),
@@ -89,7 +89,7 @@ fn at_type(error: FieldError) -> FieldError {
 }
 
 /// The required fields of the type `name` that are missing, and the given fields that belong to another type.
-fn misfits<Of: ToSchema>(name: &str, given: &[String]) -> Vec<FieldError> {
+fn field_errors<Of: ToSchema>(name: &str, given: &[String]) -> Vec<FieldError> {
     let types = types::<Of>();
     let Some((_, own)) = types.iter().find(|(of, _)| of == name) else { return Vec::new() };
     let missing = own.required.iter().filter(|field| !given.contains(field));
@@ -162,9 +162,9 @@ impl<'de, Of: DeserializeOwned + ToSchema, Rest: DeserializeOwned + ToSchema> De
         let mut fields = Map::<String, Value>::deserialize(deserializer)?;
         fields.retain(|name, _| !COMMON.contains(&name.as_str()));
         Typed::read(fields).map_err(|errors| {
-            let said: Vec<String> =
+            let messages: Vec<String> =
                 errors.iter().map(|error| format!("{}: {}", error.pointer, error.detail)).collect();
-            D::Error::custom(said.join("; "))
+            D::Error::custom(messages.join("; "))
         })
     }
 }

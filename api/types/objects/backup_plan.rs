@@ -48,7 +48,7 @@ fn a_week() -> u32 {
 
 impl BackupPlan {
     /// The fields that would be ignored, or can't be used.
-    fn misplaced(&self) -> Vec<FieldError> {
+    fn unusable_fields(&self) -> Vec<FieldError> {
         if self.endpoint_url.as_deref().is_some_and(|url| !super::remote_store::is_url(url)) {
             return vec![FieldError::new("/endpoint_url", "an address such as `https://s3.example.com`")];
         }
@@ -76,11 +76,11 @@ impl Document for BackupPlan {
     type Content = rscaler_model::BackupPlan;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let misplaced = self.misplaced();
+        let unusable_fields = self.unusable_fields();
         let times = ScheduleTimes { cron: self.cron, time_zone: self.time_zone, every: self.every };
         let times = match times.convert() {
-            Ok((times, _)) if misplaced.is_empty() => times,
-            times => return Err(times.err().into_iter().flatten().chain(misplaced).collect()),
+            Ok((times, _)) if unusable_fields.is_empty() => times,
+            times => return Err(times.err().into_iter().flatten().chain(unusable_fields).collect()),
         };
         Ok(Fields::Credentials(Box::new(move |seal| {
             let destination = match self.bucket {

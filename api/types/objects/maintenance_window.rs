@@ -6,7 +6,7 @@ use crate::documents::variants::same_variants;
 use crate::{Document, FieldError, Fields, Filter, Labels, Lookup, ScheduleTimes, Span, Time};
 
 /// The end of a window that recurs for good: the year 9000.
-const FOR_GOOD: Timestamp = Timestamp(221_845_392_000_000);
+const FOREVER: Timestamp = Timestamp(221_845_392_000_000);
 
 /// A mute: a period in which triggers neither fire nor send reminders. With `only`, triggers fire, but either their notifications or
 /// their steps are suppressed.
@@ -135,7 +135,7 @@ impl Document for MaintenanceWindow {
         };
         let recurs = self.cron.is_some() || self.time_zone.is_some() || self.length.is_some();
         let from = time_or_default(self.from, recurs.then_some(Timestamp(0)), "/from")?;
-        let to = time_or_default(self.to, recurs.then_some(FOR_GOOD), "/to")?;
+        let to = time_or_default(self.to, recurs.then_some(FOREVER), "/to")?;
         let mut window = rscaler_model::MaintenanceWindow {
             scope,
             from,
@@ -170,7 +170,7 @@ impl Document for MaintenanceWindow {
             node_labels: Labels::default(),
             alert_labels: Labels::default(),
             from: (recurrence.is_none() || window.from != Timestamp(0)).then(|| window.from.into()),
-            to: (recurrence.is_none() || window.to != FOR_GOOD).then(|| window.to.into()),
+            to: (recurrence.is_none() || window.to != FOREVER).then(|| window.to.into()),
             cron,
             time_zone,
             length: recurrence.map(|recurrence| recurrence.length.into()),

@@ -20,7 +20,7 @@ fn a_node_is_a_host_except_in_names_keywords_and_quotes() {
 }
 
 #[test]
-fn a_reason_keeps_what_a_script_has_said() {
+fn a_reason_keeps_the_output_of_a_script() {
     assert_eq!(reason("step 1: cluster `node` has no nodes"), "step 1: cluster `node` has no hosts");
     assert_eq!(reason("`put the node into service` failed"), "`put the host into service` failed");
     assert_eq!(readable("exit code 1: the node `rabbit@a` sees no nodes", reason), None);

@@ -95,7 +95,8 @@ async fn put(mut request: Request) -> Answer {
     let expect = request.guard()?.expect();
     let content = request.bytes(File::BYTES_MAX).await?;
     let put = FilePut { name: name.clone(), file: File { content: content[..].into() }, expect };
-    let Stored { effect, version } = store(&request, put).await.map_err(|problem| unmet(problem, expect))?;
+    let Stored { effect, version } =
+        store(&request, put).await.map_err(|problem| as_failed_precondition(problem, expect))?;
     // Wait until this peer has applied the change, so that the next read here returns it.
     request
         .ctx
@@ -134,7 +135,7 @@ async fn store(request: &Request, put: FilePut) -> Result<Stored, Problem> {
 }
 
 /// If a file exists despite `If-None-Match: *`, HTTP requires status 412 instead of 409.
-fn unmet(mut problem: Problem, expect: Expect) -> Problem {
+fn as_failed_precondition(mut problem: Problem, expect: Expect) -> Problem {
     if expect == Expect::Absent && problem.status == 409 && problem.code == "conflict" {
         problem.status = StatusCode::PRECONDITION_FAILED.as_u16();
     }

@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn playbooks_and_manifests_are_told_from_their_parts() {
+    fn playbooks_and_manifests_are_distinguished_from_their_parts() {
         for (path, text, tool) in [
             ("ops/fabfile/__init__.py", "", Some("fabric")),
             ("site.yml", "---\n- name: All\n  hosts: web\n", Some("ansible")),

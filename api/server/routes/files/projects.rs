@@ -112,20 +112,22 @@ fn stored(request: &Request, wanted: Option<u64>) -> Result<(u64, Pieces), Probl
     })
 }
 
-/// Reads an archive on a thread of its own, when it is the caller's turn.
-async fn in_turn<T: Send + 'static>(
+/// Reads an archive on a thread of its own, as soon as the caller gets a permit.
+async fn run_with_parsing_permit<T: Send + 'static>(
     request: &Request,
     read: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Problem> {
-    let turn = request.ctx.parsing().acquire(&request.caller()?.actor).await?;
-    blocking::spawn(move || (read(), turn).0).await.map_err(|error| Problem::internal(&error))
+    let permit = request.ctx.parsing().acquire(&request.caller()?.actor).await?;
+    blocking::spawn(move || (read(), permit).0).await.map_err(|error| Problem::internal(&error))
 }
 
 async fn files(request: Request) -> Answer {
     let mut query = request.query()?;
     let (version, pieces) = stored(&request, query.value("version")?)?;
     query.finish()?;
-    let files = in_turn(&request, move || list(&pieces)).await?.map_err(|error| Problem::internal(&error))?;
+    let files = run_with_parsing_permit(&request, move || list(&pieces))
+        .await?
+        .map_err(|error| Problem::internal(&error))?;
     reply::ok(&ProjectFiles { version, files })
 }
 
@@ -153,7 +155,7 @@ async fn content(request: Request) -> Answer {
     let path = query.text("path");
     query.finish()?;
     let content = match path {
-        Some(path) => in_turn(&request, move || one_file(&pieces, &path)).await??,
+        Some(path) => run_with_parsing_permit(&request, move || one_file(&pieces, &path)).await??,
         None => pieces.concat(),
     };
     let mut response = reply::text("application/octet-stream", content)?;
@@ -246,7 +248,8 @@ pub(crate) async fn read_archive(request: &Request, hashes: &[String]) -> Result
         return Ok(Archive::Lacks(missing));
     }
     let contents: Pieces = contents.into_iter().flatten().collect();
-    let entries = in_turn(request, move || rscaler_archive::read(&contents, |_, _| Ok(()))).await?;
+    let entries =
+        run_with_parsing_permit(request, move || rscaler_archive::read(&contents, |_, _| Ok(()))).await?;
     let entries = entries.map_err(|error| {
         Problem::field("/pieces", format!("this is not an archive of a project: {error}"))
     })?;

@@ -67,9 +67,9 @@ impl From<Host> for ListedHost {
 async fn parse(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let HostListText { text } = request.json().await?;
-    let turn = request.ctx.queries().acquire(&request.caller()?.actor).await?;
+    let permit = request.ctx.queries().acquire(&request.caller()?.actor).await?;
     let parsed = blocking::spawn(move || {
-        let _turn = turn;
+        let _permit = permit;
         let mut notes = Notes::default();
         reply::ok(&match pasted::read(&text, &mut notes) {
             Ok(hosts) => HostList {

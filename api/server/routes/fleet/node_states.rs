@@ -17,7 +17,7 @@ use rscaler_types::{CheckFailure, List, NodeState, PluginAlert};
 /// Successful readings are reported at least this often.
 const REPORTED_WITHIN: Duration = Duration::from_secs(90);
 /// How many series of a counter are examined to find out when its readings ended.
-const SERIES_LOOKED_AT: usize = 16;
+const SERIES_EXAMINED: usize = 16;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -152,7 +152,7 @@ fn last_good_reading(state: &State, counter: &Name, node: &Name) -> Option<Times
         .filter(|definition| definition.is_labelled() && !definition.is_read_on_clusters())?;
     let store = state.series();
     let all = store.of_counter_on(counter.as_str(), node.as_str());
-    let some = all.iter().step_by(all.len().div_ceil(SERIES_LOOKED_AT).max(1));
+    let some = all.iter().step_by(all.len().div_ceil(SERIES_EXAMINED).max(1));
     let ends = some.filter_map(|id| store.latest(*id).map(|(at, value)| (at, value, *id)));
     let (ended, _, id) = ends.filter(|(_, value, _)| is_stale(*value)).max_by_key(|(at, ..)| *at)?;
     // Only recent samples are at hand without a read from the disk.

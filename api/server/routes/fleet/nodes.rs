@@ -20,11 +20,11 @@ use rscaler_types::{Check, FieldError, HostKeys, List, PluginAlert, Subject, Tim
 
 /// Maximum number of readings that a search looks at for one page.
 const SEARCHED_MAX: usize = 50_000;
-/// The newest sample of a counter on a node is looked for in this many of its oldest series, and of its newest. Those that go on are
-/// all written together, but either end may have ended.
-const SERIES_LOOKED_AT: usize = 16;
+/// To find the newest sample of a counter on a node, this many of its oldest series and of its newest series are examined. All active
+/// series are written together, but the oldest or the newest ones may have ended.
+const SERIES_EXAMINED: usize = 16;
 /// How many readings are looked at before the lock of the state is released for a moment.
-const LOOKED_AT_ONCE: usize = 10_000;
+const SCANNED_AT_ONCE: usize = 10_000;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -158,7 +158,7 @@ fn is_read(state: &State, node: &Name, counter: &Name) -> bool {
 }
 
 /// Converts the result of a reading. Successful readings are reported only once a minute, but their samples are written
-/// at once, so the newest sample tells more exactly when the last reading was.
+/// at once, so the newest sample shows more exactly when the last reading was.
 fn shown(state: &State, node: Name, counter: Name, status: &CheckStatus) -> Check {
     let newest = newest_sample(state, &counter, &node).map(Time);
     let collector = collector(state, &node);
@@ -181,15 +181,15 @@ pub(crate) fn newest_sample(state: &State, counter: &Name, node: &Name) -> Optio
         );
     }
     let series = state.series().of_counter_on(counter.as_str(), node.as_str());
-    let (oldest, rest) = series.split_at(series.len().min(SERIES_LOOKED_AT));
-    let ends = oldest.iter().chain(rest.iter().rev().take(SERIES_LOOKED_AT));
+    let (oldest, rest) = series.split_at(series.len().min(SERIES_EXAMINED));
+    let ends = oldest.iter().chain(rest.iter().rev().take(SERIES_EXAMINED));
     let newest = ends.filter_map(|id| state.series().latest(*id));
     newest.map(|(at, _)| Timestamp(at)).max()
 }
 
 /// A node may have thousands of series with labels, so only some are looked at.
 fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) -> Option<Timestamp> {
-    const LOOKED_AT_MAX: usize = 256;
+    const TARGETS_MAX: usize = 256;
     let place = Arc::clone(node.as_arc());
     let counter = Arc::clone(counter.as_arc());
     let store = state.series();
@@ -199,22 +199,22 @@ fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) 
         .take_while(|target| target.place == first.place && target.counter == first.counter);
     // An agent may send no `up`, and any of its series may have ended.
     let sent = if is_sent { store.of_counter_on(&first.counter, &first.place) } else { Vec::new() };
-    let spread = sent.iter().rev().step_by(sent.len().div_ceil(SERIES_LOOKED_AT * 2).max(1)).copied();
+    let spread = sent.iter().rev().step_by(sent.len().div_ceil(SERIES_EXAMINED * 2).max(1)).copied();
     targets
-        .take(LOOKED_AT_MAX)
+        .take(TARGETS_MAX)
         .filter_map(|target| store.target_series(KeyRef::of_target(target)).id(UP))
         .chain(spread)
-        .filter_map(|id| last_sign_of_life(state, id))
+        .filter_map(|id| last_answered_at(state, id))
         .max()
 }
 
 /// Returns the time of the newest sample, if it shows that the target answered. A scraper also writes `up` and `scrape_*` for a target that
 /// does not answer, so of these only `up` with the value 1 counts.
-fn last_sign_of_life(state: &State, id: SeriesId) -> Option<Timestamp> {
+fn last_answered_at(state: &State, id: SeriesId) -> Option<Timestamp> {
     let (at, value) = state.series().latest(id)?;
     let metric = state.series().key(id)?.parts().metric();
-    let is_sign = if metric == "up" { value == 1.0 } else { !metric.starts_with("scrape_") };
-    is_sign.then_some(Timestamp(at))
+    let has_answered = if metric == "up" { value == 1.0 } else { !metric.starts_with("scrape_") };
+    has_answered.then_some(Timestamp(at))
 }
 
 type Row = (Name, Name, Arc<CheckStatus>);
@@ -259,8 +259,8 @@ async fn search(request: Request) -> Answer {
             } else {
                 Box::new(state.checks_after(only.as_ref(), from.as_ref()))
             };
-            for (looked_at, (key, status)) in checks.enumerate() {
-                if looked_at == LOOKED_AT_ONCE || rows.len() > SEARCHED_MAX {
+            for (scanned, (key, status)) in checks.enumerate() {
+                if scanned == SCANNED_AT_ONCE || rows.len() > SEARCHED_MAX {
                     return last.cloned();
                 }
                 if is_wanted(state, &key.0, &key.1, status) {

@@ -28,7 +28,7 @@ pub(super) async fn preview(mut request: Request) -> Answer {
         caller.need_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
         state.object(Kind::Cluster, &cluster).map(drop).ok_or_else(|| missing(Kind::Cluster, &cluster))
     })?;
-    let turn = request.ctx.queries().acquire(&caller.actor).await?;
+    let permit = request.ctx.queries().acquire(&caller.actor).await?;
     let deadline = Instant::now() + TIMEOUT;
     let queriers = policy.expressions().map(|_| querier_for(&request, deadline));
     let (mut queriers, _cancel): (Vec<_>, Vec<_>) =
@@ -37,7 +37,7 @@ pub(super) async fn preview(mut request: Request) -> Answer {
     let measured = policy.clone();
     let now = request.ctx.now();
     let readings = blocking::spawn(move || {
-        let _turn = turn;
+        let _permit = permit;
         rscaler_querier::policy::read(&reader, &measured.cluster, measured.expressions(), now, || {
             queriers.remove(0)
         })

@@ -105,7 +105,7 @@ impl History {
         })
     }
 
-    /// How many nodes the cluster had. If that was not recorded, decisions tell it, or else the present number.
+    /// How many nodes the cluster had. If that was not recorded, it is taken from the decisions, or else it is the present number.
     fn nodes_at(&self, at: i64) -> u32 {
         if let Some(recorded) = self.sizes.at(at, self.raw_since) {
             return recorded.round() as u32;
@@ -146,7 +146,7 @@ fn empty_track(state: &State, policy: &ScalingPolicy, rule: &ScalingRule) -> Tra
 /// Reads the samples of one part of the replayed time range.
 struct Reader<'a> {
     request: &'a Request,
-    turn: &'a Arc<FairPermit>,
+    permit: &'a Arc<FairPermit>,
     deadline: Instant,
     from: i64,
     to: i64,
@@ -170,7 +170,7 @@ impl Reader<'_> {
             across: Some(across),
         };
         let limits = Limits { series: 10_000, points: 250_000, samples: 100_000_000 };
-        let rows = samples::run(&self.request.ctx, self.turn, query, limits).await?.rows;
+        let rows = samples::run(&self.request.ctx, self.permit, query, limits).await?.rows;
         Ok(rows.into_iter().flat_map(|row| row.points).filter(|(at, _)| *at >= self.from).collect())
     }
 
@@ -230,12 +230,12 @@ impl Reader<'_> {
         let (querier, _cancel) = querier_for(self.request, self.deadline)?;
         let querier = querier.within(&history.policy.cluster);
         let text = text.to_string();
-        let turn = Arc::clone(self.turn);
+        let permit = Arc::clone(self.permit);
         let step = history.rules[rule].interval.as_millis() as i64;
         let from = self.from + (-self.from).rem_euclid(step);
         let to = self.to - 1;
         let answer = blocking::spawn(move || {
-            let _turn = turn;
+            let _permit = permit;
             rscaler_promql::Query::parse(&text)?.range(&querier, from.min(to), to, step, &querier.options())
         });
         let answer = answer.await.map_err(|error| Problem::internal(&error))?;
@@ -289,10 +289,10 @@ pub(super) async fn replay(
     let to = request.ctx.now();
     let start = (to - since).0.div_euclid(STEP_MS) * STEP_MS;
     let mut history = request.ctx.handle().read(|state| History::new(state, request, policy, to - since))?;
-    let turn = Arc::new(request.ctx.queries().acquire(&request.caller()?.actor).await?);
+    let permit = Arc::new(request.ctx.queries().acquire(&request.caller()?.actor).await?);
     let deadline = Instant::now() + TIMEOUT;
     for from in (start..to.0).step_by(PART_MS as usize) {
-        let reader = Reader { request, turn: &turn, deadline, from, to: to.0.min(from + PART_MS) };
+        let reader = Reader { request, permit: &permit, deadline, from, to: to.0.min(from + PART_MS) };
         history.sizes.values.extend(reader.recorded(&policy.cluster, ACTUAL.to_string()).await?);
         for (rule, measure) in
             policy.rules.iter().enumerate().filter_map(|(at, rule)| Some((at, rule.measure()?)))
@@ -301,7 +301,7 @@ pub(super) async fn replay(
                 Some(text) => reader.expression(&history, rule, text, measure.aggregate).await?,
                 None => reader.counter(&history, rule, measure).await?,
             };
-            // Samples do not tell which nodes were in service. So what was recorded for the whole cluster is better.
+            // Samples do not show which nodes were in service. So what was recorded for the whole cluster is better.
             let recorded =
                 request.ctx.handle().read(|state| recorded_measure(state, &policy.cluster, measure));
             if let Some((instance, since)) = recorded {
@@ -316,7 +316,7 @@ pub(super) async fn replay(
             ));
         }
     }
-    let tested = blocking::spawn(move || (simulate(name, &history, to), turn).0);
+    let tested = blocking::spawn(move || (simulate(name, &history, to), permit).0);
     tested.await.map_err(|error| Problem::internal(&error))
 }
 

@@ -142,7 +142,7 @@ struct Reading<'a> {
 impl Reading<'_> {
     fn services(&self) -> Vec<ServiceStatus> {
         let Host { state, name, .. } = self.host;
-        let mut all = self.judged();
+        let mut all = self.service_statuses();
         // A sample has the time at which its reading began.
         let is_absent = self.check.is_some_and(|check| Check::says_absent(self.definition, check));
         let newest = if is_absent { None } else { newest_sample(state, self.counter, name) };
@@ -154,28 +154,29 @@ impl Reading<'_> {
         all
     }
 
-    fn judged(&self) -> Vec<ServiceStatus> {
+    fn service_statuses(&self) -> Vec<ServiceStatus> {
         let Host { state, name, .. } = self.host;
         if servers::is_ignored(&self.named, None) {
             return vec![self.host.service(self.pack, None, ServiceState::Ignored)];
         }
-        let doubt = self.doubt();
+        let stale_reason = self.stale_reason();
         let read = servers::last_read(state, name, self.counter);
         let mut names: BTreeSet<&str> = read.iter().map(|server| server.name.as_str()).collect();
         names.extend(self.named.iter().filter_map(|named| named.server.as_deref()));
         if let CounterSource::Jvm(counter) = &self.definition.source {
             names.extend(self.host.node.jvms.iter().filter(|jvm| counter.reads(jvm)).map(Name::as_str));
         }
-        let mut all =
-            Vec::from_iter(names.into_iter().map(|server| self.of_server(server, &read, doubt.as_deref())));
+        let mut all = Vec::from_iter(
+            names.into_iter().map(|server| self.of_server(server, &read, stale_reason.as_deref())),
+        );
         if read.is_empty() && (all.is_empty() || !servers::follows_names(state, self.counter)) {
-            all.extend(self.of_whole_host(doubt));
+            all.extend(self.of_whole_host(stale_reason));
         }
         all
     }
 
     /// The status of one server. `read` has the servers of the last reading.
-    fn of_server(&self, server: &str, read: &[Server], doubt: Option<&str>) -> ServiceStatus {
+    fn of_server(&self, server: &str, read: &[Server], stale_reason: Option<&str>) -> ServiceStatus {
         let service = |state| self.host.service(self.pack, Some(server), state);
         if !servers::follows_names(self.host.state, self.counter) {
             let why = "the counter's script knows no named servers: see `rscaler packs update`";
@@ -184,7 +185,7 @@ impl Reading<'_> {
         if servers::is_ignored(&self.named, Some(server)) {
             return service(ServiceState::Ignored);
         }
-        if let Some(why) = doubt {
+        if let Some(why) = stale_reason {
             return ServiceStatus { reason: Some(why.into()), ..service(ServiceState::Unknown) };
         }
         match read.iter().find(|reading| reading.name == server) {
@@ -194,7 +195,7 @@ impl Reading<'_> {
     }
 
     /// Why the last samples may no longer be true.
-    fn doubt(&self) -> Option<String> {
+    fn stale_reason(&self) -> Option<String> {
         let Host { state, name, .. } = self.host;
         let check = self.check?;
         // The JVMs of a host fail one by one, and each says why.
@@ -238,7 +239,7 @@ impl Reading<'_> {
     }
 
     /// For a pack that names no servers. `None` if the host does not have its service.
-    fn of_whole_host(&self, doubt: Option<String>) -> Option<ServiceStatus> {
+    fn of_whole_host(&self, stale_reason: Option<String>) -> Option<ServiceStatus> {
         let service = |state, reason| ServiceStatus { reason, ..self.host.service(self.pack, None, state) };
         let Some(check) = self.check else { return Some(service(ServiceState::Pending, None)) };
         let failure = CheckFailure::of(check, self.host.state.clock().wall);
@@ -248,7 +249,7 @@ impl Reading<'_> {
         }
         // The result of a check may be stored a moment before its samples.
         let is_new = self.host.state.clock().wall.since(check.last) < SAMPLES_DELAY_MAX;
-        Some(match (doubt, failure) {
+        Some(match (stale_reason, failure) {
             (None, _) if is_new && servers::follows_names(self.host.state, self.counter) => {
                 service(ServiceState::Pending, None)
             }

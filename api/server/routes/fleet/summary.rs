@@ -42,13 +42,13 @@ async fn table(request: Request) -> Answer {
         return Err(Problem::malformed("the period must begin before its end, and in the past"));
     }
     let deadline = Instant::now() + TIMEOUT_MAX;
-    let turn = request.ctx.queries().acquire(&request.caller()?.actor);
-    let turn = tokio::time::timeout_at(deadline.into(), turn).await;
-    let turn =
-        turn.map_err(|_| Problem::unavailable("the table has waited too long for other queries"))??;
+    let permit = request.ctx.queries().acquire(&request.caller()?.actor);
+    let permit = tokio::time::timeout_at(deadline.into(), permit).await;
+    let permit =
+        permit.map_err(|_| Problem::unavailable("the table has waited too long for other queries"))??;
     let (querier, _cancel) = querier_for(&request, deadline)?;
     let work = blocking::spawn(move || {
-        let _turn = turn;
+        let _permit = permit;
         let table = summary::of_hosts(&querier.within_any(&[cluster]), &sets, &(from..to), now);
         reply::ok(&table.map_err(problem)?)
     });

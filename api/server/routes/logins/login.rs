@@ -54,7 +54,7 @@ async fn login(mut request: Request) -> Answer {
     let life = life(body.ttl)?;
     let basis = verified(&request, &body.user, body.password).await?;
     let issued = issue(&request, LoginEvent::LoggedIn, basis, request.ctx.now() + life).await?;
-    hand_out(issued)
+    reply_with_token(issued)
 }
 
 async fn further_token(request: Request) -> Answer {
@@ -67,10 +67,10 @@ async fn further_token(request: Request) -> Answer {
             caller.token
         )));
     };
-    hand_out(issue(&request, LoginEvent::Continued, basis, expires).await?)
+    reply_with_token(issue(&request, LoginEvent::Continued, basis, expires).await?)
 }
 
-fn hand_out(issued: Issued) -> Answer {
+fn reply_with_token(issued: Issued) -> Answer {
     let Identity { role, grants, .. } = identity(&issued.caller);
     let answer = LoginAnswer { token: issued.text, expires: Time(issued.expires), role, grants };
     let mut response = reply::ok(&answer)?;

@@ -188,7 +188,7 @@ fn basis_labels(
 
 /// Whether tickets that were signed with this key are accepted. A key that is being replaced still encrypts secrets,
 /// but a removed peer could use it to sign tickets.
-fn signs(ctx: &Context, key_id: u32) -> bool {
+fn is_accepted_key(ctx: &Context, key_id: u32) -> bool {
     ctx.handle().read(|state| key_id >= state.keys().wanted)
 }
 
@@ -198,7 +198,8 @@ fn ticket(ctx: &Context, session: &Caller) -> Option<String> {
     let until = (ctx.now() + TICKET_LIFE).min(session.expires?).0;
     let signed = signed(&session.token, until, &session.hash);
     let (key_id, mac) = ctx.handle().keyring().mac(Purpose::SessionTicket, signed.as_bytes());
-    signs(ctx, key_id).then(|| format!("{}.{until}.{key_id}.{}", session.token, URL_SAFE_NO_PAD.encode(mac)))
+    is_accepted_key(ctx, key_id)
+        .then(|| format!("{}.{until}.{key_id}.{}", session.token, URL_SAFE_NO_PAD.encode(mac)))
 }
 
 /// The text that the MAC of a ticket is computed from. The hash distinguishes the session from a later one of the same
@@ -234,7 +235,7 @@ async fn opened(ctx: &Context, ticket: &str) -> Result<Name, Problem> {
     }
     // This peer may not know yet that the key is being replaced.
     ctx.handle().linearize().await.map_err(Problem::from)?;
-    if signs(ctx, key_id) { Ok(name) } else { Err(invalid_ticket()) }
+    if is_accepted_key(ctx, key_id) { Ok(name) } else { Err(invalid_ticket()) }
 }
 
 /// Returns whether the token is a login, and its hash.

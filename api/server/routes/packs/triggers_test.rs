@@ -45,7 +45,7 @@ fn a_disk_has_a_trend_only_while_it_fills() {
 }
 
 #[test]
-fn a_full_disk_is_told_for_one_place() {
+fn a_full_disk_is_reported_for_one_place() {
     let series = |last| {
         [
             ("__name__=node_filesystem_size_bytes mountpoint=/a", 100.0),
@@ -62,24 +62,24 @@ fn a_full_disk_is_told_for_one_place() {
 #[test]
 fn each_problem_of_a_unit_has_one_trigger_and_a_finished_job_none() {
     let ids = ["crash-loop", "failed-job", "stopped-unit", "failed-unit", "not-running"];
-    let told = |series: &[(&str, f64)]| {
+    let fired = |series: &[(&str, f64)]| {
         let series = [series, &[("__name__=up job=linux", 1.0)]].concat();
         ids.into_iter().filter(|id| holds(id, &series)).collect::<Vec<_>>()
     };
     for (problem, id) in ["restarting", "job-failed", "stopped"].into_iter().zip(ids) {
         let labels = format!("__name__=node_systemd_unit_problem name=shop problem={problem}");
-        assert_eq!(told(&[(&labels, 1.0)]), [id]);
-        assert!(told(&[(&labels, 0.0)]).is_empty());
+        assert_eq!(fired(&[(&labels, 1.0)]), [id]);
+        assert!(fired(&[(&labels, 0.0)]).is_empty());
     }
     let job = [
         ("__name__=node_systemd_unit_state name=shop state=active", 0.0),
         ("__name__=node_systemd_unit_excused name=shop reason=job", 1.0),
     ];
-    assert!(told(&job).is_empty());
+    assert!(fired(&job).is_empty());
 }
 
 #[test]
-fn only_new_matches_in_a_log_of_the_counter_are_told() {
+fn only_new_matches_in_a_log_of_the_counter_are_reported() {
     let series = |file| {
         [
             ("__name__=node_log_matches_total job=linux log=app file=/app.log match=E", 7.0),

@@ -24,7 +24,7 @@ use rscaler_types::ResourceRef;
 use rscaler_types::{Event, EventType, List};
 
 /// How many events are looked at while the state is locked.
-const LOOKED_AT_ONCE: usize = 2_000;
+const SCANNED_AT_ONCE: usize = 2_000;
 /// How many events an export renders at once. Each may have two objects of 128 KiB.
 const EXPORTED_AT_ONCE: usize = 32;
 
@@ -218,8 +218,8 @@ fn next_matches<'a>(
     passes: impl Fn(&rscaler_model::Event) -> bool,
 ) -> (Vec<Arc<rscaler_model::Event>>, Option<EventId>) {
     let mut last = None;
-    let looked_at = events.take(LOOKED_AT_ONCE).inspect(|event| last = Some(event.id));
-    let found = looked_at.filter(|event| passes(event)).take(most).cloned().collect();
+    let scanned = events.take(SCANNED_AT_ONCE).inspect(|event| last = Some(event.id));
+    let found = scanned.filter(|event| passes(event)).take(most).cloned().collect();
     (found, last)
 }
 

@@ -51,7 +51,7 @@ const OTHER_KINDS: [&str; 15] = [
     "*",
 ];
 /// These change all the time, so they are reported only to clients that ask for them by name.
-const ASKED_ONLY: [&str; 2] = ["samples", "output"];
+const OPT_IN_KINDS: [&str; 2] = ["samples", "output"];
 /// The maximum number of tasks in the parameter `output_of`.
 const OUTPUT_TASKS_MAX: usize = 100;
 
@@ -83,15 +83,15 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 }
 
 /// Which kinds of changes the client wants.
-enum Wanted {
+enum KindFilter {
     Usual,
     All,
     These(BTreeSet<String>),
 }
 
-impl Wanted {
-    fn parse(text: Option<&str>) -> Result<Wanted, Problem> {
-        let Some(text) = text else { return Ok(Wanted::Usual) };
+impl KindFilter {
+    fn parse(text: Option<&str>) -> Result<KindFilter, Problem> {
+        let Some(text) = text else { return Ok(KindFilter::Usual) };
         let kinds: BTreeSet<String> = text.split(',').map(|kind| kind.trim().to_string()).collect();
         for kind in &kinds {
             let known = OTHER_KINDS.contains(&kind.as_str()) || Kind::ALL.iter().any(|k| k.as_str() == kind);
@@ -104,14 +104,14 @@ impl Wanted {
                 )));
             }
         }
-        Ok(if kinds.contains("*") { Wanted::All } else { Wanted::These(kinds) })
+        Ok(if kinds.contains("*") { KindFilter::All } else { KindFilter::These(kinds) })
     }
 
     fn wants(&self, kind: &str) -> bool {
         match self {
-            Wanted::Usual => !ASKED_ONLY.contains(&kind),
-            Wanted::All => true,
-            Wanted::These(kinds) => kinds.contains(kind),
+            KindFilter::Usual => !OPT_IN_KINDS.contains(&kind),
+            KindFilter::All => true,
+            KindFilter::These(kinds) => kinds.contains(kind),
         }
     }
 }
@@ -128,7 +128,7 @@ fn parse_tasks(text: &str) -> Result<BTreeSet<u64>, Problem> {
 
 async fn follow(request: Request) -> Answer {
     let mut query = request.query()?;
-    let wanted = Wanted::parse(query.text("kinds").as_deref())?;
+    let wanted = KindFilter::parse(query.text("kinds").as_deref())?;
     let output_of = query.text("output_of").as_deref().map(parse_tasks).transpose()?;
     query.finish()?;
     let ring = Arc::clone(request.ctx.ring());
@@ -159,7 +159,7 @@ struct Watcher {
     caller: Caller,
     ring: Arc<Ring>,
     newest: watch::Receiver<u64>,
-    wanted: Wanted,
+    wanted: KindFilter,
     /// The tasks whose output is reported. If this is `None`, `wanted` decides for all tasks.
     output_of: Option<BTreeSet<u64>>,
     cursor: u64,
@@ -184,7 +184,7 @@ impl Watcher {
                     return event("reset", &Changes { index, changes: Vec::new() });
                 }
                 ChangesSince::Batches(batches) => {
-                    let text = self.tell(&batches)?;
+                    let text = self.encode_events(&batches)?;
                     if !text.is_empty() {
                         return Some(Bytes::from(text));
                     }
@@ -225,7 +225,7 @@ impl Watcher {
     }
 
     /// Converts the wanted changes of these batches to events, until they reach the size of a piece.
-    fn tell(&mut self, batches: &[Arc<Changes>]) -> Option<Vec<u8>> {
+    fn encode_events(&mut self, batches: &[Arc<Changes>]) -> Option<Vec<u8>> {
         let mut text = Vec::new();
         for batch in batches {
             let mut wanted = batch.changes.iter().filter(|change| self.wants(change)).skip(self.sent);

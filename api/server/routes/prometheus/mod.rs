@@ -26,14 +26,14 @@ use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
 use rscaler_types::{Problem, ResourceRef, Time};
 
-/// How long a query may take, with its wait for a turn.
+/// How long a query may take, with its wait for a permit.
 pub(super) const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 /// The most steps of a range query, as in Prometheus.
 const STEPS_MAX: i64 = 11_000;
 /// The most series, names or values in a list.
 const LISTED_MAX: usize = 200_000;
 /// The version of Prometheus whose PromQL and API these are. Clients choose their requests by it.
-const FOLLOWS: &str = "3.14.0";
+const PROMETHEUS_VERSION: &str = "3.14.0";
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     type Handler = fn(Request) -> futures::future::BoxFuture<'static, Answer>;
@@ -298,7 +298,7 @@ fn has_series(names: &BTreeSet<String>, metric: &str) -> bool {
 
 async fn build_info(_: Request) -> Answer {
     let revision = concat!("rscaler ", env!("CARGO_PKG_VERSION"));
-    let data = json!({"version": FOLLOWS, "revision": revision, "branch": "", "buildUser": "", "buildDate": "", "goVersion": ""});
+    let data = json!({"version": PROMETHEUS_VERSION, "revision": revision, "branch": "", "buildUser": "", "buildDate": "", "goVersion": ""});
     reply::ok(&json!({"status": "success", "data": data}))
 }
 
@@ -327,7 +327,7 @@ impl Drop for CancelOnDrop {
     }
 }
 
-/// Waits for a turn, and lets `work` write the body on a thread of its own, with the series that the caller may see.
+/// Waits for a permit, and lets `work` write the body on a thread of its own, with the series that the caller may see.
 async fn with_querier(
     request: &Request,
     form: Form,
@@ -336,10 +336,10 @@ async fn with_querier(
     let asked = form.duration("timeout")?.map(|ms| Duration::from_millis(ms.unsigned_abs()));
     let deadline = Instant::now() + asked.unwrap_or(TIMEOUT_MAX).min(TIMEOUT_MAX);
     let caller = request.caller()?;
-    let turn = tokio::time::timeout_at(deadline.into(), request.ctx.queries().acquire(&caller.actor));
-    let turn = turn.await.map_err(|_| timed_out("it has waited too long for other queries"))??;
+    let permit = tokio::time::timeout_at(deadline.into(), request.ctx.queries().acquire(&caller.actor));
+    let permit = permit.await.map_err(|_| timed_out("it has waited too long for other queries"))??;
     let (querier, _cancel) = querier_for(request, deadline)?;
-    let done = blocking::spawn(move || (work(&querier, &form), turn).0);
+    let done = blocking::spawn(move || (work(&querier, &form), permit).0);
     reply::text("application/json", done.await.map_err(|error| Problem::internal(&error))??)
 }
 

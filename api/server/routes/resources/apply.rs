@@ -248,7 +248,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
     request.authorize(&mut plan.changes)?;
     if let Some(selector) = prune {
         plan.changes.extend(deletions(request, wanted, &selector));
-        request.ctx.handle().read(|state| followed_hosts::spare(state, &mut plan.changes));
+        request.ctx.handle().read(|state| followed_hosts::skip_needless_deletions(state, &mut plan.changes));
     }
     for (position, error) in ssh_keys::errors(&request.ctx, &plan.changes) {
         errors.extend(at_document(position, vec![error]));
@@ -310,7 +310,7 @@ fn refuse_outdated(request: &Request, plan: &Plan) -> Result<(), Problem> {
     }
     let preview =
         request.ctx.handle().read(|state| state.preview(&plan.changes)).map_err(Problem::of_documents)?;
-    let mut said = Vec::new();
+    let mut conflicts = Vec::new();
     let mut errors = Vec::new();
     for (position, read_at) in &plan.outdated {
         let changed = &preview.changed[*position];
@@ -319,23 +319,24 @@ fn refuse_outdated(request: &Request, plan: &Plan) -> Result<(), Problem> {
             continue;
         }
         let Changed { kind, name, .. } = changed;
-        said.push(format!("{kind} `{name}` was changed after version {read_at}, which the document carries"));
+        conflicts
+            .push(format!("{kind} `{name}` was changed after version {read_at}, which the document carries"));
         for difference in difference(name, before.as_ref(), after.as_ref())? {
-            let now = brief(difference.before.as_ref());
-            let wanted = brief(difference.after.as_ref());
+            let now = short_value(difference.before.as_ref());
+            let wanted = short_value(difference.after.as_ref());
             let detail = format!("{now} now, {wanted} in the document");
             errors.push(FieldError::new(format!("/{position}{}", difference.pointer), detail));
         }
     }
-    if said.is_empty() {
+    if conflicts.is_empty() {
         return Ok(());
     }
-    let detail = format!("{}: read it again, and change that", said.join("; "));
+    let detail = format!("{}: read it again, and change that", conflicts.join("; "));
     Err(Problem { errors, ..Problem::conflict(detail) })
 }
 
 /// A value for an error message, shortened if it is long.
-fn brief(value: Option<&Value>) -> String {
+fn short_value(value: Option<&Value>) -> String {
     let Some(value) = value else { return "absent".to_string() };
     let text = value.to_string();
     match text.char_indices().nth(SHOWN_MAX) {

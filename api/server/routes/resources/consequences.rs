@@ -85,16 +85,16 @@ fn warning_of_edit<'a>(
         (Spec::Counter(counter), _) => future.unread(counter, after.and_then(Spec::get)),
         (Spec::Trigger(trigger), _) => future.unwatched(trigger, after.and_then(Spec::get)),
         (Spec::Cluster(cluster), Some(Spec::Cluster(after))) => {
-            future.unserved(name, cluster.service(), after.service())
+            future.dropped_service_fields(name, cluster.service(), after.service())
         }
         (Spec::ScalingPolicy(policy), None) => {
-            future.unserved(&policy.cluster, policy.service(), Service::default())
+            future.dropped_service_fields(&policy.cluster, policy.service(), Service::default())
         }
         (Spec::Node(node), Some(Spec::Node(after))) => future.unmonitored_host(node, after),
         (Spec::Job(job), _) if job.is_release => future.forgotten_release(name),
         (Spec::File(_), Some(_)) => unreleased(state, kind, name),
         (Spec::ScalingPolicy(policy), Some(Spec::ScalingPolicy(after))) => overridden(state, policy, after)
-            .or_else(|| future.unserved(&policy.cluster, policy.service(), after.service())),
+            .or_else(|| future.dropped_service_fields(&policy.cluster, policy.service(), after.service())),
         _ => None,
     }
 }
@@ -252,7 +252,12 @@ impl<'a> Future<'a> {
     }
 
     /// A document without these fields drops them, unless they move between a cluster and its policy.
-    fn unserved(&self, cluster: &'a Name, before: Service<'_>, after: Service<'_>) -> Option<String> {
+    fn dropped_service_fields(
+        &self,
+        cluster: &'a Name,
+        before: Service<'_>,
+        after: Service<'_>,
+    ) -> Option<String> {
         let own = self.spec(Kind::Cluster, cluster)?.get::<Cluster>()?.service();
         let policies = self.all(Kind::ScalingPolicy).filter_map(Spec::get::<ScalingPolicy>);
         let of_policy = policies
@@ -293,7 +298,7 @@ impl<'a> Future<'a> {
         is_unwatched.then(|| format!("no trigger watches it in cluster `{}`", after.cluster))
     }
 
-    /// A target with one value for the whole cluster tells a total from a share only by the text of its query.
+    /// If a target has one value for the whole cluster, only the text of its query shows whether that is a total or a share.
     fn guess(&self, policy: &'a ScalingPolicy) -> Option<String> {
         policy.rules.iter().zip(1..).find_map(|(rule, number)| {
             let ScalingRule::Target { measure, .. } = rule else { return None };

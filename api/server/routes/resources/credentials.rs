@@ -53,7 +53,7 @@ impl<'a> Sealer<'a> {
             Credential::Text(text) => text,
             Credential::File(file) => self.copy(field, &file)?,
         };
-        if let Some(detail) = unfit(self.kind, field, &text) {
+        if let Some(detail) = why_invalid(self.kind, field, &text) {
             return Err(Problem::field(format!("/{field}"), detail));
         }
         if text.trim().is_empty() {
@@ -89,7 +89,7 @@ impl<'a> Sealer<'a> {
 }
 
 /// Why a text cannot be valid for its field. The message never quotes the text, except if it is the path of a file.
-fn unfit(kind: Kind, field: &str, text: &str) -> Option<String> {
+fn why_invalid(kind: Kind, field: &str, text: &str) -> Option<String> {
     let text = text.trim_start_matches('\u{feff}').trim();
     if kind != Kind::SshProfile
         || field != "key"

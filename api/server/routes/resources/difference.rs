@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn differences_are_told_field_by_field() {
+    fn differences_are_listed_field_by_field() {
         let mut out = Vec::new();
         compare(
             "",

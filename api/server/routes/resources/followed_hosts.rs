@@ -14,7 +14,7 @@ fn is_followed(cluster: &Cluster, labels: &BTreeMap<String, String>) -> bool {
 }
 
 /// Removes the deletions of followed hosts from `changes` if their cluster would add them again after the changes.
-pub(super) fn spare(state: &State, changes: &mut Vec<Change>) {
+pub(super) fn skip_needless_deletions(state: &State, changes: &mut Vec<Change>) {
     let mut clusters: BTreeMap<&Name, &Cluster> = state
         .objects_of(Kind::Cluster)
         .filter_map(|(name, object)| Some((name, object.spec.get()?)))
@@ -41,8 +41,8 @@ fn would_be_added_again(state: &State, clusters: &BTreeMap<&Name, &Cluster>, hos
     cluster.is_some_and(|cluster| is_followed(cluster, &object.meta.labels))
 }
 
-/// The hosts that must go with the clusters that these changes delete, each with its deletion.
-pub(super) fn going_along(state: &State, changes: &[Change]) -> Vec<(Name, Change)> {
+/// Returns the hosts that must be deleted together with the clusters that these changes delete, each with its deletion.
+pub(super) fn dependent_deletions(state: &State, changes: &[Change]) -> Vec<(Name, Change)> {
     let named: BTreeSet<&Name> = changes
         .iter()
         .filter_map(|change| match change {

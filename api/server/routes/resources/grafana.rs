@@ -51,11 +51,11 @@ async fn convert(mut request: Request) -> Answer {
     let jobs = replacements(&query.text("jobs").unwrap_or_default())?;
     query.finish()?;
     let body = request.json_bytes(rscaler_grafana::BYTES_MAX).await?;
-    let turn = request.ctx.queries().acquire(&request.caller()?.actor).await?;
+    let permit = request.ctx.queries().acquire(&request.caller()?.actor).await?;
     let (querier, _cancel) = querier_for(&request, Instant::now() + TIMEOUT_MAX / 2)?;
     let stored = Stored { querier, now_ms: request.ctx.now_exactly().0 };
     let converted = blocking::spawn(move || {
-        let _turn = turn;
+        let _permit = permit;
         // Published files may have a field twice. As in Grafana, the last one counts.
         let source = serde_json::from_slice(&body).map(GrafanaDashboard);
         let source = source.map_err(|error| Problem::malformed(format!("this is not JSON: {error}")))?;

@@ -1,6 +1,7 @@
 //! Warns if a trigger, a health check or a scaling rule would read a metric that no counter gives, whichever of the two is saved.
 //!
-//! A document does not list the metrics of a script or an exporter, so their stored series tell. In doubt there is no warning.
+//! A document does not list the metrics of a script or an exporter, so the stored series are checked instead. If they
+//! give no clear answer, there is no warning.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};

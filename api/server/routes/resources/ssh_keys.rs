@@ -56,7 +56,7 @@ pub(super) fn errors(ctx: &Context, changes: &[Change]) -> Vec<(usize, FieldErro
             };
             let Some((position, pointer)) = place else { continue };
             let Ok(key) = keyring.open(&path, sealed) else { continue };
-            if let Some(why) = unfit(&String::from_utf8_lossy(&key), profile.passphrase.is_some()) {
+            if let Some(why) = why_unusable(&String::from_utf8_lossy(&key), profile.passphrase.is_some()) {
                 found.push((position, FieldError::new(pointer, format!("ssh-profile `{name}`: {why}"))));
             }
         }
@@ -79,7 +79,7 @@ fn spec_of(change: &Change) -> Option<&Spec> {
 }
 
 /// Why a key cannot be used to log in, and what to do about it. The message never quotes the key.
-fn unfit(key: &str, has_passphrase: bool) -> Option<&'static str> {
+fn why_unusable(key: &str, has_passphrase: bool) -> Option<&'static str> {
     let key = key.trim_start_matches('\u{feff}').trim_start();
     if PUBLIC.iter().any(|begin| key.starts_with(begin)) {
         return Some("its key is a public key: give the private key, which is the file without `.pub`");
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn public_and_encrypted_keys_are_told_from_private_ones() {
+    fn public_and_encrypted_keys_are_distinguished_from_private_ones() {
         let openssh = |data: &str| {
             format!("-----BEGIN OPENSSH PRIVATE KEY-----\n{data}\n-----END OPENSSH PRIVATE KEY-----\n")
         };
@@ -116,7 +116,7 @@ mod tests {
             ("PuTTY-User-Key-File-3: ssh-ed25519\r\nEncryption: aes256-cbc\r\n", false, Some("`passphrase`")),
             ("not a key", false, None),
         ] {
-            let why = unfit(key, has_passphrase);
+            let why = why_unusable(key, has_passphrase);
             assert!(
                 why.is_some() == says.is_some() && why.unwrap_or("").contains(says.unwrap_or("")),
                 "{key}: {why:?}"

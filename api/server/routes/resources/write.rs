@@ -32,7 +32,7 @@ pub(super) async fn create(kind: Kind, mut request: Request) -> Answer {
     let seed = request.seed(0)?;
     let mut prepared = convert::prepare(&request.ctx, kind, &name, draft.spec, None, seed, &[]).await?;
     let labels = labels(draft.labels, None).map_err(|error| Problem::invalid(vec![error]))?;
-    let meta = Carried { labels, description: draft.description };
+    let meta = LabelsAndDescription { labels, description: draft.description };
     let changed = propose(&request, 0, &name, meta, &mut prepared, Expect::Absent).await?;
     let response = respond(&request, kind, &name, &changed, &prepared, StatusCode::CREATED).await?;
     Ok(reply::located(response, &format!("/api/v1/{}/{name}", kind.plural())))
@@ -116,7 +116,7 @@ pub(super) async fn delete(kind: Kind, request: Request) -> Answer {
     };
     let change = Change::Delete { kind, name: name.clone(), expect };
     let mut changes = vec![change];
-    let followed = request.ctx.handle().read(|state| followed_hosts::going_along(state, &changes));
+    let followed = request.ctx.handle().read(|state| followed_hosts::dependent_deletions(state, &changes));
     let hosts = followed.len();
     changes.extend(followed.into_iter().map(|(_, deletion)| deletion));
     request.authorize(&mut changes)?;
@@ -135,9 +135,9 @@ pub(super) async fn delete(kind: Kind, request: Request) -> Answer {
 fn read_named(kind: Kind, name: &Name, body: Value) -> Result<Draft<Fields>, Problem> {
     let draft = convert::read(kind, body).map_err(Problem::invalid)?;
     match &draft.name {
-        Some(said) if said != name => Err(Problem::field(
+        Some(given_name) if given_name != name => Err(Problem::field(
             "/name",
-            format!("objects cannot be renamed: create `{said}`, and delete `{name}`"),
+            format!("objects cannot be renamed: create `{given_name}`, and delete `{name}`"),
         )),
         _ => Ok(draft),
     }
@@ -172,7 +172,7 @@ async fn replace(
         _ => guard.expect(),
     };
     let labels = labels(draft.labels, existing.as_deref()).map_err(|error| Problem::invalid(vec![error]))?;
-    let meta = Carried { labels, description: draft.description };
+    let meta = LabelsAndDescription { labels, description: draft.description };
     let changed = propose(request, tried, name, meta, &mut prepared, expect).await?;
     let status = if changed.effect == Effect::Created { StatusCode::CREATED } else { StatusCode::OK };
     let response = respond(request, kind, name, &changed, &prepared, status).await?;
@@ -183,7 +183,7 @@ async fn replace(
 }
 
 /// The labels and description of an object.
-struct Carried {
+struct LabelsAndDescription {
     labels: std::collections::BTreeMap<String, String>,
     description: String,
 }
@@ -192,7 +192,7 @@ async fn propose(
     request: &Request,
     part: u32,
     name: &Name,
-    carried: Carried,
+    carried: LabelsAndDescription,
     prepared: &mut Prepared,
     expect: Expect,
 ) -> Result<Changed, Problem> {

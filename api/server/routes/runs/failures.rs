@@ -35,13 +35,15 @@ async fn list(request: Request) -> Answer {
     let query = request.query()?;
     let caller = request.caller()?;
     let found: Vec<RunRows> = request.ctx.handle().read(|state| {
-        let seen = unfixed(state).into_iter().filter(|run| caller.sees(state, &ResourceRef::Run(run.id)));
+        let seen = unresolved_failures(state)
+            .into_iter()
+            .filter(|run| caller.sees(state, &ResourceRef::Run(run.id)));
         seen.take(LISTED_MAX).map(|run| RunRows::new(state, run)).collect()
     });
     reply::paged(query, found.into_iter().map(|rows| rows.show(rscaler_types::Run::new)))
 }
 
-fn unfixed(state: &State) -> Vec<&Arc<Run>> {
+fn unresolved_failures(state: &State) -> Vec<&Arc<Run>> {
     let now = state.clock().wall;
     let mut kinds = BTreeMap::new();
     let mut repeated = BTreeSet::new();

@@ -379,23 +379,23 @@ async fn no_body(request: &mut Request) -> Result<(), Problem> {
 }
 
 /// The filter for the state of tasks.
-enum Wanted {
+enum StateFilter {
     Any,
     Open,
     Asking,
     In(TaskState),
 }
 
-fn wanted_state(query: &mut Query) -> Result<Wanted, Problem> {
-    let Some(text) = query.text("state") else { return Ok(Wanted::Any) };
+fn wanted_state(query: &mut Query) -> Result<StateFilter, Problem> {
+    let Some(text) = query.text("state") else { return Ok(StateFilter::Any) };
     if text == "open" {
-        return Ok(Wanted::Open);
+        return Ok(StateFilter::Open);
     }
     if text == "asking" {
-        return Ok(Wanted::Asking);
+        return Ok(StateFilter::Asking);
     }
     read(serde_json::Value::String(text))
-        .map(Wanted::In)
+        .map(StateFilter::In)
         .map_err(|error| Problem::malformed(format!("parameter `state`: {}, open, asking", error.detail)))
 }
 
@@ -424,11 +424,11 @@ async fn list_tasks(request: Request) -> Answer {
                 let tasks = tasks.into_iter().rev().filter(earlier).filter_map(|id| state.task(id));
                 page(tasks.map(numbered), limit, passes)
             }
-            (None, Wanted::Open) => {
+            (None, StateFilter::Open) => {
                 let open: Vec<_> = state.open_tasks().filter(|task| earlier(&task.id)).collect();
                 page(open.into_iter().rev().map(numbered), limit, passes)
             }
-            (None, Wanted::Asking) => {
+            (None, StateFilter::Asking) => {
                 let asking: BTreeMap<_, _> = state.asking_tasks().map(numbered).collect();
                 page(asking.into_iter().rev().filter(|(_, task)| earlier(&task.id)), limit, passes)
             }
@@ -442,7 +442,7 @@ async fn list_tasks(request: Request) -> Answer {
 
 /// The filters of the list of tasks.
 struct TaskFilter {
-    wanted: Wanted,
+    wanted: StateFilter,
     node: Option<Name>,
     peer: Option<PeerId>,
     action: Option<Name>,
@@ -453,10 +453,10 @@ impl TaskFilter {
         self.node.as_ref().is_none_or(|wanted| task.node.as_ref() == Some(wanted))
             && self.peer.is_none_or(|wanted| task.peer() == Some(wanted))
             && match self.wanted {
-                Wanted::Any => true,
-                Wanted::Open => !task.state.is_final(),
-                Wanted::Asking => task.question.is_some(),
-                Wanted::In(state) => TaskState::from(task.state) == state,
+                StateFilter::Any => true,
+                StateFilter::Open => !task.state.is_final(),
+                StateFilter::Asking => task.question.is_some(),
+                StateFilter::In(state) => TaskState::from(task.state) == state,
             }
             && self.action.as_ref().is_none_or(|wanted| {
                 let step = state.run(task.run).and_then(|run| run.steps.get(task.step as usize));

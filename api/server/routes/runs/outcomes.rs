@@ -70,7 +70,7 @@ fn of_release(state: &State, run: &Run) -> Option<String> {
         RunState::Failed => format!("failed, and the rollback failed{}", on(&failed)),
         RunState::Cancelled => "failed, and the rollback was cancelled".to_string(),
     };
-    outcome += &doubts(state, rollbacks[0], &run.unconfirmed, &failed);
+    outcome += &unconfirmed_text(state, rollbacks[0], &run.unconfirmed, &failed);
     Some(outcome)
 }
 
@@ -82,8 +82,8 @@ fn of_rollback(state: &State, run: &Run) -> Option<String> {
         RunState::Failed => format!("failed{}", on(&failed)),
         RunState::Cancelled => "cancelled".to_string(),
     };
-    let doubts = doubts(state, run, &[], &failed);
-    (!doubts.is_empty() || !failed.is_empty()).then(|| result + &doubts)
+    let unconfirmed_text = unconfirmed_text(state, run, &[], &failed);
+    (!unconfirmed_text.is_empty() || !failed.is_empty()).then(|| result + &unconfirmed_text)
 }
 
 /// The hosts on which a failed run has failed.
@@ -109,7 +109,7 @@ fn failed_hosts(state: &State, run: &Run) -> Vec<Name> {
 }
 
 /// Names the hosts that a rollback has not brought to a confirmed version, apart from the `failed` ones.
-fn doubts(state: &State, rollback: &Run, left_out: &[Name], failed: &[Name]) -> String {
+fn unconfirmed_text(state: &State, rollback: &Run, left_out: &[Name], failed: &[Name]) -> String {
     let tasks = state.tasks_of(rollback.id).into_iter().filter_map(|id| state.task(id));
     let begun = BTreeSet::from_iter(tasks.filter(|task| task.has_begun()).map(|task| task.node.as_ref()));
     let hosts = rollback.unconfirmed.iter().chain(left_out).filter(|host| !failed.contains(host));

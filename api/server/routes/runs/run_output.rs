@@ -22,7 +22,7 @@ const TEXT_BYTES_MAX: usize = 16 << 10;
 const TASKS_AT_ONCE: usize = 200;
 
 /// A request may read all output that a peer has, so one is served at a time.
-static TURN: Semaphore = Semaphore::const_new(1);
+static PERMITS: Semaphore = Semaphore::const_new(1);
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -41,9 +41,9 @@ async fn show(request: Request) -> Answer {
     let tasks = handle
         .read(|state| state.run(id).map(|_| state.tasks_of(id)))
         .ok_or_else(|| Problem::not_found("run", id))?;
-    let turn = TURN.acquire().await;
+    let permit = PERMITS.acquire().await;
     let output = blocking::spawn(move || {
-        let _turn = turn;
+        let _permit = permit;
         let with_output = tasks.chunks(TASKS_AT_ONCE).flat_map(|ids| {
             handle.read(|state| {
                 ids.iter()

@@ -112,7 +112,7 @@ fn samples_endpoint(path: &str, on: On, summary: &str, handler: Handler) -> Endp
 
 /// Maximum number of series that are looked at for one page, because the state is locked meanwhile. The page may
 /// therefore be short.
-const LOOKED_AT_MAX: usize = 10_000;
+const SCANNED_MAX: usize = 10_000;
 
 /// The end of a page of series: the node, and the number of its last series.
 #[derive(Clone)]
@@ -151,7 +151,7 @@ async fn list(request: Request) -> Answer {
         let store = state.series();
         let mut found = Vec::new();
         let mut last: Option<(Name, u32)> = None;
-        let mut looked_at = 0;
+        let mut scanned = 0;
         for name in nodes.iter().filter(|name| in_cluster(name) && caller.sees_node(state, name)) {
             if after.as_ref().is_some_and(|SeriesCursor(node, _)| name < node) {
                 continue;
@@ -164,10 +164,10 @@ async fn list(request: Request) -> Answer {
                 if after.as_ref().is_some_and(|SeriesCursor(node, after)| name == node && id.0 <= *after) {
                     continue;
                 }
-                if found.len() == limit || looked_at == LOOKED_AT_MAX {
+                if found.len() == limit || scanned == SCANNED_MAX {
                     return (found, last.map(|(node, id)| format!("{node}/{id}")));
                 }
-                looked_at += 1;
+                scanned += 1;
                 last = Some((name.clone(), id.0));
                 let Some(key) = store.key(id) else { continue };
                 if !key.is_labelled() && (jvm.is_none() || jvm.as_deref() == key.jvm.as_deref()) {

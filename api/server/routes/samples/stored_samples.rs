@@ -1,4 +1,4 @@
-//! Looks after stored samples: which former nodes have some, how much room they take, and deleting them.
+//! Manages stored samples: which former nodes have some, how much room they take, and deleting them.
 
 use std::str::FromStr;
 use std::sync::Arc;
@@ -57,21 +57,22 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 }
 
 /// The end of a page of former nodes: the name and the number of the last one.
-struct After(Name, u64);
+struct FormerNodeCursor(Name, u64);
 
-impl FromStr for After {
+impl FromStr for FormerNodeCursor {
     type Err = ();
 
-    fn from_str(text: &str) -> Result<After, ()> {
+    fn from_str(text: &str) -> Result<FormerNodeCursor, ()> {
         let (name, number) = text.split_once('/').ok_or(())?;
-        Ok(After(Name::new(name).map_err(|_| ())?, number.parse().map_err(|_| ())?))
+        Ok(FormerNodeCursor(Name::new(name).map_err(|_| ())?, number.parse().map_err(|_| ())?))
     }
 }
 
 async fn former_nodes(request: Request) -> Answer {
     let mut query = request.query()?;
     let limit = query.limit()?;
-    let After(name, number) = cursor(&mut query)?.unwrap_or_else(|| After(Name::first(), 0));
+    let FormerNodeCursor(name, number) =
+        cursor(&mut query)?.unwrap_or_else(|| FormerNodeCursor(Name::first(), 0));
     let cluster = query.value::<Name>("cluster")?;
     let node = query.value::<Name>("node")?;
     query.finish()?;

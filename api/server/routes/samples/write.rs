@@ -151,7 +151,7 @@ impl Writer<'_> {
         let batch = SampleBatch { source, keys: Vec::new(), rows: Vec::with_capacity(capacity) };
         let mut out =
             Prepared { batch, sent: Vec::with_capacity(capacity), ends: 0, left_out: NOTHING, late: None };
-        let mut finder = Finder { store, target: None };
+        let mut finder = SeriesFinder { store, target: None };
         let mut looked_up = 0;
         let mut new = HashMap::<KeyRef<'_>, u32, RandomState>::default();
         let mut key_bytes = 0;
@@ -168,7 +168,7 @@ impl Writer<'_> {
             {
                 continue;
             }
-            // Afterwards, a sample that is sent again can't be told from one that was stored.
+            // Afterwards, a sample that is sent again can't be distinguished from one that was stored.
             if let Some(id) = id
                 && self.sender == Sender::Json
                 && out.late.is_none()
@@ -260,12 +260,12 @@ fn is_same_sample(row: &Row, (at, value): (i64, f64)) -> bool {
 }
 
 /// Looks series up. Those of one target follow each other and share its texts, so the target is found once.
-struct Finder<'a> {
+struct SeriesFinder<'a> {
     store: &'a SeriesStore,
     target: Option<([*const u8; 3], TargetSeries<'a>)>,
 }
 
-impl Finder<'_> {
+impl SeriesFinder<'_> {
     fn id(&mut self, key: KeyRef<'_>) -> Option<SeriesId> {
         let Some((target, set)) = key.target().zip(key.instance) else { return self.store.id(key) };
         let addresses = [key.counter, key.node, target].map(str::as_ptr);

@@ -73,7 +73,7 @@ impl Search<'_> {
             let Some(script) = documents.first().and_then(|document| document["script"].as_str()) else {
                 continue;
             };
-            let trial = self.look(script).await?;
+            let trial = self.run_search(script).await?;
             // Without an exit code, the script has not run to its end.
             let Some(output) = trial.output.filter(|output| output.exit_code.is_some()) else {
                 found.failure = trial.failure;
@@ -92,7 +92,7 @@ impl Search<'_> {
         Ok(())
     }
 
-    async fn look(&self, script: &str) -> Result<CounterTrial, Problem> {
+    async fn run_search(&self, script: &str) -> Result<CounterTrial, Problem> {
         let document = json!({
             "type": "ssh",
             "parse": "metrics",

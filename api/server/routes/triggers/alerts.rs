@@ -55,11 +55,15 @@ fn show_alert(state: &State, trigger: &Name, active: &ActiveAlert, report: Optio
     shown
 }
 
-/// Calls `look` for each trigger that may have alerts. The state is locked for one at a time.
-pub(crate) fn of_each_trigger<T>(request: &Request, look: impl Fn(&State, &Name) -> Vec<T>) -> Vec<T> {
+/// Calls `read_alerts` for each trigger that may have alerts. The state is locked for one at a time.
+pub(crate) fn of_each_trigger<T>(request: &Request, read_alerts: impl Fn(&State, &Name) -> Vec<T>) -> Vec<T> {
     let handle = request.ctx.handle();
     let triggers: Vec<Name> = handle.read(|state| state.watching_triggers().cloned().collect());
-    triggers.iter().flat_map(|name| handle.read(|state| look(state, name))).take(ALERTS_LISTED_MAX).collect()
+    triggers
+        .iter()
+        .flat_map(|name| handle.read(|state| read_alerts(state, name)))
+        .take(ALERTS_LISTED_MAX)
+        .collect()
 }
 
 /// Only the alerts of the page are put together. The cursor is the number of alerts before it, whether they were shown or not.
@@ -79,7 +83,7 @@ async fn list(request: Request) -> Answer {
     let mut items = Vec::new();
     let mut part = before..before.saturating_add((limit + 1).max(SHOWN_AT_ONCE));
     while items.len() <= limit {
-        let looked_at = handle.read(|state| {
+        let scanned = handle.read(|state| {
             let listed = state.listed_alerts(&triggers, &is_wanted, part.clone());
             for (position, (trigger, subject)) in part.clone().zip(&listed) {
                 let is_chosen = |active: &ActiveAlert| {
@@ -98,7 +102,7 @@ async fn list(request: Request) -> Answer {
             }
             listed.len()
         });
-        if looked_at < part.len() || part.is_empty() {
+        if scanned < part.len() || part.is_empty() {
             break;
         }
         // Double the size of the next part, because each part has to sort all alerts again and a filter may match only a few.

@@ -42,7 +42,7 @@ pub(super) struct EvaluatedPast {
     pub(super) coarse_before: Option<Timestamp>,
 }
 
-/// The last step is `to`, so that a test tells whether a trigger would fire now. Blocks.
+/// The last step is `to`, so that a test shows whether a trigger would fire now. This function blocks the thread.
 pub(super) fn evaluate_past(
     storage: &dyn Storage,
     options: &Options,
@@ -60,7 +60,7 @@ pub(super) fn evaluate_past(
     let raw_since = storage.raw_since_ms();
     // Give the fine queries an earlier deadline, so that time remains for the coarse query.
     let deadline = options.deadline.map(|deadline| deadline - TIMEOUT_MAX * 2 / 3);
-    let hasty = Options { deadline, ..options.clone() };
+    let fine_options = Options { deadline, ..options.clone() };
     // The newest first.
     let mut answers = Vec::new();
     let mut points = 0;
@@ -68,7 +68,7 @@ pub(super) fn evaluate_past(
     while coarse_ms > fine_ms && answers.len() < FINE_QUERIES_MAX && end >= begin.0.max(raw_since) {
         let from = (end - (STEPS_MAX - 1) * fine_ms).max(begin.0).max(raw_since);
         // Stop at an error. If the number of steps did not cause it, the coarse query fails too and reports it.
-        let Ok(answer) = evaluate(from, end, fine_ms, &hasty) else { break };
+        let Ok(answer) = evaluate(from, end, fine_ms, &fine_options) else { break };
         points += points_of(&answer);
         if points > FINE_POINTS_MAX {
             break;

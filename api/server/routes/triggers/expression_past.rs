@@ -35,11 +35,11 @@ pub(super) async fn test(
 ) -> Answer {
     let to = request.ctx.now() - expression.rule.offset;
     let from = to - since;
-    let turn = request.ctx.queries().acquire(&request.caller()?.actor).await?;
+    let permit = request.ctx.queries().acquire(&request.caller()?.actor).await?;
     let (querier, _cancel) = prometheus::querier_for(request, Instant::now() + prometheus::TIMEOUT_MAX)?;
     let tested = blocking::spawn(move || {
         let querier = querier.within_any(&expression.clusters);
-        let _turn = turn;
+        let _permit = permit;
         let past = evaluate_past(
             &querier,
             &querier.options(),

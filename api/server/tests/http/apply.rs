@@ -40,7 +40,7 @@ async fn applying_the_same_again_changes_nothing() {
 }
 
 #[tokio::test]
-async fn a_dry_run_tells_the_difference_and_does_nothing() {
+async fn a_dry_run_shows_the_difference_and_does_nothing() {
     let fixture = start().await;
     fixture.seed().await;
     let body = "

@@ -248,7 +248,7 @@ async fn without_a_leader_reads_go_on_and_writes_say_that_nothing_happened() {
 }
 
 #[tokio::test]
-async fn an_unknown_outcome_is_told_as_such() {
+async fn an_unknown_outcome_is_reported_as_unknown() {
     let (fixture, trouble) = follower(Duration::ZERO).await;
     *trouble.lock() = Some(EngineError::Unknown("the leader changed".to_string()));
     let unknown = fixture.post("/api/v1/clusters", json!({"name": "web"})).await;

@@ -43,7 +43,7 @@ async fn panels_are_neither_lost_through_a_list_nor_hidden_in_a_difference() {
 }
 
 #[tokio::test]
-async fn all_mistakes_of_a_dashboard_are_told_at_once() {
+async fn all_mistakes_of_a_dashboard_are_reported_at_once() {
     let fixture = start().await;
     let panel = json!({"type": "gauge", "at": {"x": 20, "y": 0, "w": 5, "h": 4}, "thresholds": [{"color": "url(x)"}]});
     let document = json!({"variables": [{"name": "$node"}], "rows": [{"panels": [panel]}]});

@@ -135,7 +135,7 @@ async fn answers_are_as_the_description_says() {
 }
 
 #[tokio::test]
-async fn every_reference_is_defined_and_every_operation_is_told() {
+async fn every_reference_is_defined_and_every_operation_is_described() {
     let description = serde_json::to_value(rscaler_server::openapi::describe()).unwrap();
     let text = description.to_string();
     for part in text.split("\"$ref\":\"#/components/schemas/").skip(1) {

@@ -1,4 +1,4 @@
-//! Slips and their undoing: the history of objects, deleted counters, and shorter retention.
+//! Undoing mistakes: the history of objects, deleted counters, and shorter retention.
 
 mod promises;
 
@@ -169,7 +169,7 @@ async fn has(fixture: &Fixture, document: &Value) -> bool {
 }
 
 #[tokio::test]
-async fn a_deleted_object_comes_back_with_its_own_password_and_not_with_that_of_a_namesake() {
+async fn a_deleted_object_comes_back_with_its_own_password_even_if_its_name_was_reused() {
     let fixture = seeded().await;
     let profile = |password| json!({"kind": "ssh-profile", "name": "own", "user": "a", "password": password});
     let mut deletions = Vec::new();
@@ -238,8 +238,9 @@ async fn a_mute_is_not_pruned() {
 async fn a_shorter_retention_says_what_it_will_delete_until_it_begins() {
     let fixture = seeded().await;
     let shorter = fixture.send(Method::PATCH, "/api/v1/settings", json!({"keep_raw": "3h"})).await;
-    let said = "in 60 min, the single samples older than 3h will be deleted. To keep them, set keep_raw=15d";
-    assert!(shorter.header("warning").unwrap().contains(said), "{:?}", shorter.header("warning"));
+    let message =
+        "in 60 min, the single samples older than 3h will be deleted. To keep them, set keep_raw=15d";
+    assert!(shorter.header("warning").unwrap().contains(message), "{:?}", shorter.header("warning"));
     assert!(fixture.get("/api/v1/settings").await.header("warning").is_some());
     let other = fixture.send(Method::PATCH, "/api/v1/settings?now=true", json!({"keep_bytes": "5GB"})).await;
     assert!(other.status == 409 && other.text().contains("keep_raw"), "{}", other.text());
@@ -270,11 +271,11 @@ async fn a_sample_of_a_time_that_has_expired_is_refused_with_that_reason() {
 async fn the_last_change_may_be_one_of_the_settings_or_of_samples() {
     let fixture = seeded().await;
     fixture.send(Method::PATCH, "/api/v1/settings", json!({"keep_raw": "3h"})).await;
-    let slip = json!({"change": last_change(&fixture).await});
-    assert_eq!(undo(&fixture, slip.clone()).await.json()["changes"][0]["kind"], "settings");
+    let mistake = json!({"change": last_change(&fixture).await});
+    assert_eq!(undo(&fixture, mistake.clone()).await.json()["changes"][0]["kind"], "settings");
     let settings = fixture.get("/api/v1/settings").await;
     assert_eq!((settings.header("warning"), &settings.json()["keep_raw"]), (None, &json!("15d")));
-    assert_eq!(undo(&fixture, slip).await.status, 409);
+    assert_eq!(undo(&fixture, mistake).await.status, 409);
 
     fixture
         .post("/api/v1/samples", json!({"samples": [{"counter": "queue", "node": "web01", "v": 3}]}))
@@ -339,11 +340,11 @@ async fn an_undo_says_what_is_lost_if_the_deletion_has_kept_nothing() {
     fixture.apply("{kind: node, name: web03, cluster: web, hostname: 10.0.0.13}").await;
     fixture.request(Method::DELETE, "/api/v1/nodes/web03", ADMIN).send().await.unwrap();
     fixture.handle.submit(Actor::System, Command::UseLevel(FEATURE_LEVEL)).await.unwrap();
-    let said = undo(&fixture, json!({"kind": "node", "name": "web03"})).await.text();
-    assert!(said.contains("node `web03` comes back without its host keys"), "{said}");
+    let message = undo(&fixture, json!({"kind": "node", "name": "web03"})).await.text();
+    assert!(message.contains("node `web03` comes back without its host keys"), "{message}");
     fixture.request(Method::DELETE, "/api/v1/nodes/web03", ADMIN).send().await.unwrap();
-    let said = undo(&fixture, json!({"kind": "node", "name": "web03"})).await.text();
-    assert!(said.contains("created") && !said.contains("without"), "{said}");
+    let message = undo(&fixture, json!({"kind": "node", "name": "web03"})).await.text();
+    assert!(message.contains("created") && !message.contains("without"), "{message}");
 }
 
 #[tokio::test]

@@ -265,7 +265,7 @@ async fn connections_beyond_the_bound_wait() {
 }
 
 #[tokio::test]
-async fn a_linearizable_read_and_the_applied_index_are_told() {
+async fn a_linearizable_read_and_the_applied_index_are_reported() {
     let fixture = start().await;
     let answer = fixture.get("/api/v1/clusters?consistency=linearizable").await;
     assert_eq!(answer.status, 200);

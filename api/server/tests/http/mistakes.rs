@@ -359,7 +359,7 @@ fn assert_problem(answer: &Answer, what: &str, status: u16, code: &str, says: &s
 }
 
 #[tokio::test]
-async fn what_cannot_be_read_is_told_so() {
+async fn unreadable_input_is_reported() {
     let fixture = start().await;
     fixture.seed().await;
     for (path, status, code, says) in [
@@ -390,7 +390,7 @@ async fn what_cannot_be_read_is_told_so() {
 }
 
 #[tokio::test]
-async fn what_is_not_well_formed_is_told_so() {
+async fn malformed_input_is_reported() {
     let fixture = start().await;
     fixture.seed().await;
     let send = |method: Method, path: &'static str, media: Option<&'static str>, body: &'static str| {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::support::{Fixture, name, start};
 
 /// Reports the result of a reading of a counter on `web01`, as the collecting peer does.
-async fn tell(fixture: &Fixture, counter: &str, at: i64, failure: Option<(FailureKind, &str)>) {
+async fn report_check(fixture: &Fixture, counter: &str, at: i64, failure: Option<(FailureKind, &str)>) {
     let epoch = fixture.handle.read(|state| state.assignment(&name("web01")).unwrap().epoch);
     let failures = u32::from(failure.is_some());
     let failure = failure.map(|(kind, detail)| (kind, detail.to_string()));
@@ -53,17 +53,17 @@ async fn one_request_says_how_all_nodes_stand() {
     let unread = json!({"node": "web02", "state": "not-read", "failure": null, "counters": 0, "failing": 0, "last_contact": null});
     assert_eq!(states().await[1], unread);
 
-    tell(&fixture, "load1", 1000, None).await;
+    report_check(&fixture, "load1", 1000, None).await;
     assert_eq!(
         (&web01().await["state"], &web01().await["last_contact"]),
         (&json!("not-read"), &json!("1970-01-01T00:00:01Z")),
         "nobody has read it for long"
     );
     let now = fixture.handle.read(|state| state.clock().wall.0);
-    tell(&fixture, "load1", now, None).await;
+    report_check(&fixture, "load1", now, None).await;
     assert_eq!(web01().await["state"], "ok");
 
-    tell(&fixture, "load1", 2000, Some((FailureKind::Exit, "exit code 2"))).await;
+    report_check(&fixture, "load1", 2000, Some((FailureKind::Exit, "exit code 2"))).await;
     let failing = web01().await;
     assert_eq!(
         (&failing["state"], &failing["failing"], &failing["counters"]),
@@ -72,7 +72,7 @@ async fn one_request_says_how_all_nodes_stand() {
     assert_eq!(failing["last_contact"], "1970-01-01T00:00:02Z", "the host ran the script");
 
     // Failed attempts to reach a host do not count as contact.
-    tell(&fixture, "load1", 9000, Some((FailureKind::Unreachable, "connection refused"))).await;
+    report_check(&fixture, "load1", 9000, Some((FailureKind::Unreachable, "connection refused"))).await;
     let away = web01().await;
     assert_eq!((&away["state"], &away["last_contact"]), (&json!("unreachable"), &json!(null)));
     assert_eq!(away["failure"], json!({"code": "unreachable", "detail": "connection refused"}));
@@ -96,7 +96,7 @@ async fn the_plan_of_a_job_warns_of_an_unreachable_host() {
     fixture.seed().await;
     let job = json!({"name": "greet", "cluster": "web", "steps": [{"script": "true"}]});
     assert_eq!(fixture.post("/api/v1/jobs", job).await.status, 201);
-    tell(&fixture, "load1", 9000, Some((FailureKind::Unreachable, "connection refused"))).await;
+    report_check(&fixture, "load1", 9000, Some((FailureKind::Unreachable, "connection refused"))).await;
     let plan = fixture.post("/api/v1/jobs/greet/plan", json!({})).await.json();
     assert_eq!(plan["warnings"], json!(["web01 cannot be reached now"]));
 }

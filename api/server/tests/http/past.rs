@@ -104,9 +104,12 @@ async fn samples_are_read_with_the_rights_for_the_cluster_in_which_they_were_mea
     }
     assert_eq!(seen(&fixture, VIEWER, "clusters/a", "").await, "one@a 10 20; two@a 1 2");
     fixture.apply("{kind: cluster, name: a}").await;
-    let heir = viewer("heir", json!({"clusters": ["a"]})).await;
+    let successor = viewer("heir", json!({"clusters": ["a"]})).await;
     assert_eq!(
-        [seen(&fixture, &heir, "clusters/a", "").await, seen(&fixture, &heir, "nodes/one", "").await],
+        [
+            seen(&fixture, &successor, "clusters/a", "").await,
+            seen(&fixture, &successor, "nodes/one", "").await
+        ],
         ["", "403"]
     );
 }
@@ -125,7 +128,7 @@ async fn a_trigger_is_tested_with_the_nodes_that_its_cluster_had() {
 }
 
 #[tokio::test]
-async fn admins_delete_the_samples_of_their_own_nodes_and_the_audit_trail_tells_it() {
+async fn admins_delete_the_samples_of_their_own_nodes_and_the_audit_trail_records_it() {
     let (fixture, _) = after_changes().await;
     let grants = json!([{"role": "admin", "clusters": ["b"]}, {"role": "viewer", "clusters": ["a"]}]);
     let of_b = fixture.token("of-b", json!({"grants": grants})).await;

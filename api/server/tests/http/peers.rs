@@ -90,7 +90,7 @@ async fn a_backup_is_streamed() {
 }
 
 #[tokio::test]
-async fn health_is_told_without_a_token() {
+async fn health_is_reported_without_a_token() {
     let fixture = start().await;
     let ask = |path: &'static str| async move {
         crate::support::http().get(format!("http://{}{path}", fixture.address)).send().await.unwrap()

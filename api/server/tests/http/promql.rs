@@ -337,7 +337,7 @@ async fn a_write_succeeds_only_if_no_wanted_sample_is_lost() {
 }
 
 #[tokio::test]
-async fn the_index_finds_what_a_look_at_every_series_finds() {
+async fn the_index_finds_what_a_scan_of_every_series_finds() {
     let (fixture, now) = fleet().await;
     let hosts = ["instance=web01", "instance=web02", "instance=db01", "node=k8s cluster=eu", "job=batch"];
     let text = |at: usize| {

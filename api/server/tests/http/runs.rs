@@ -163,13 +163,13 @@ async fn one_request_runs_a_command_on_several_nodes() {
     assert_eq!((step.tasks.len(), step.nodes), (2, vec![name("web02"), name("web01")]));
     let of_node = fixture.get("/api/v1/runs?node=web01").await.json();
     assert_eq!(of_node["items"].as_array().unwrap().len(), 1);
-    for (path, body, status, said) in [
+    for (path, body, status, message) in [
         ("nodes/run", json!({"command": "uptime"}), 422, "name 1 to 1000 hosts"),
         ("nodes/run", json!({"nodes": ["web01", "web09"], "command": "uptime"}), 404, "web09"),
         ("nodes/web01/run", json!({"nodes": ["web02"], "command": "uptime"}), 422, "nodes/run"),
     ] {
         let refused = run(path, body).await;
-        assert!(refused.status == status && refused.text().contains(said), "{}", refused.text());
+        assert!(refused.status == status && refused.text().contains(message), "{}", refused.text());
     }
     assert_eq!(fixture.get("/api/v1/runs").await.json()["items"].as_array().unwrap().len(), 1);
 }
@@ -362,7 +362,7 @@ async fn output_is_followed_until_the_task_has_ended() {
 }
 
 #[tokio::test]
-async fn a_watcher_of_one_task_is_not_told_of_the_output_of_others() {
+async fn a_watcher_of_one_task_is_not_notified_of_the_output_of_others() {
     let fixture = start().await;
     fixture.seed().await;
     let client = fixture.client(OPERATOR);
@@ -456,7 +456,7 @@ async fn checks_say_why_there_is_no_data_and_are_searched() {
         failures: 1,
         output: Some(output),
     };
-    let tell = async |report: &CheckReport| {
+    let submit_report = async |report: &CheckReport| {
         let batch = CheckBatch { node: name("web01"), epoch, reports: vec![report.clone()] };
         fixture.handle.submit(Actor::System, Command::Checks(batch)).await.unwrap();
         client.checks("web01").await.unwrap().remove(0)
@@ -466,7 +466,7 @@ async fn checks_say_why_there_is_no_data_and_are_searched() {
         let filter = CheckFilter { search: text, failing, ..CheckFilter::default() };
         client.search_checks(&filter, ITEMS_MAX).await.unwrap().len()
     };
-    let check = tell(&report).await;
+    let check = submit_report(&report).await;
     let failure = check.failure.unwrap();
     assert_eq!((check.ok, failure.code.as_str(), failure.detail.as_str()), (false, "exit", "exit code 2"));
     assert_eq!(check.output.unwrap().stderr, "\u{fffd}<script>");
@@ -477,7 +477,7 @@ async fn checks_say_why_there_is_no_data_and_are_searched() {
     assert_eq!((paged.status, paged.json()["next"].is_null()), (200, true));
     // If a part of the output could be parsed, there are samples: this is a warning, not a failure.
     let failure = Some((FailureKind::Partly, "line 2: not a number".to_string()));
-    let check = tell(&CheckReport { failure, failures: 0, ..report }).await;
+    let check = submit_report(&CheckReport { failure, failures: 0, ..report }).await;
     assert_eq!((check.ok, check.failure, check.failures_in_row), (true, None, 0));
     assert_eq!(check.warning.as_deref(), Some("line 2: not a number"));
     assert_eq!(search("", true).await, 0);

@@ -135,7 +135,7 @@ async fn a_trigger_fires_on_written_samples_and_says_so() {
 }
 
 #[tokio::test]
-async fn a_test_on_the_past_knows_what_came_before_and_who_never_said_anything() {
+async fn a_test_on_the_past_knows_what_came_before_and_which_hosts_never_sent_a_sample() {
     let fixture = start().await;
     fixture.seed().await;
     let client = fixture.client(OPERATOR);
@@ -199,7 +199,7 @@ async fn a_sample_from_the_future_is_dropped_with_the_reason_and_hides_no_other(
 }
 
 #[tokio::test]
-async fn dropped_samples_are_told_with_the_first_and_its_reason() {
+async fn dropped_samples_are_reported_with_the_first_and_its_reason() {
     let fixture = start().await;
     fixture.seed().await;
     let client = fixture.client(OPERATOR);
@@ -232,9 +232,12 @@ async fn dropped_samples_are_told_with_the_first_and_its_reason() {
         (vec![sample("web01", now - hour, 1.0)], 0, None),
     ] {
         let taken = client.push_samples(&Pushed { samples }).await.unwrap();
-        let told = taken.not_kept.as_deref();
-        assert_eq!((taken.dropped, told.is_some()), (dropped, why.is_some()), "{why:?}: {told:?}");
-        assert!(told.unwrap_or_default().starts_with(why.unwrap_or_default()), "{told:?}, not {why:?}");
+        let reported = taken.not_kept.as_deref();
+        assert_eq!((taken.dropped, reported.is_some()), (dropped, why.is_some()), "{why:?}: {reported:?}");
+        assert!(
+            reported.unwrap_or_default().starts_with(why.unwrap_or_default()),
+            "{reported:?}, not {why:?}"
+        );
     }
 }
 
@@ -326,7 +329,7 @@ async fn remote_write_counts_its_samples_towards_the_memory_for_bodies() {
 }
 
 #[tokio::test]
-async fn remote_write_tells_of_infinite_values_but_not_of_the_end_of_a_series() {
+async fn remote_write_reports_infinite_values_but_not_the_end_of_a_series() {
     let fixture = start().await;
     fixture.seed().await;
     for (value, dropped) in [(f64::INFINITY, 1), (f64::NAN, 0)] {

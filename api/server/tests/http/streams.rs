@@ -87,16 +87,16 @@ async fn every_stream_ends_with_the_token_that_opened_it() {
     assert_eq!(fixture.send(Method::DELETE, "/api/v1/tokens/short", json!(null)).await.status, 204);
 
     let problem = |text: &str| serde_json::from_str::<Value>(text).unwrap_or_else(|_| panic!("{text}"));
-    let (said, is_broken) = rest(watch).await;
-    let (_, last) = said.rsplit_once("event:end\ndata:").unwrap_or_else(|| panic!("{said}"));
+    let (received, is_broken) = rest(watch).await;
+    let (_, last) = received.rsplit_once("event:end\ndata:").unwrap_or_else(|| panic!("{received}"));
     assert_eq!((&problem(last.trim())["status"], is_broken), (&json!(401), false));
-    let (said, is_broken) = rest(lines).await;
-    let last = problem(said.lines().last().unwrap());
+    let (received, is_broken) = rest(lines).await;
+    let last = problem(received.lines().last().unwrap());
     assert_eq!((&last["code"], is_broken), (&json!("unauthenticated"), false));
     assert!(last["detail"].as_str().unwrap().contains("deleted"), "{last}");
     // Text and backups are useless if they are incomplete, so the transfer is aborted instead of ended normally.
-    let (said, is_broken) = rest(text).await;
-    assert!(is_broken && said.contains("[rscaler: broken off: this token"), "{said}");
+    let (received, is_broken) = rest(text).await;
+    assert!(is_broken && received.contains("[rscaler: broken off: this token"), "{received}");
     assert_eq!(rest(backup).await, ("a part".to_string(), true));
     rest(puts).await;
 

@@ -72,10 +72,10 @@ impl NodeSession for EchoingNodes {
         mut input: mpsc::Receiver<TerminalInput>,
         output: mpsc::Sender<Bytes>,
     ) -> TerminalEnd {
-        let mut said = Bytes::from(format!("{}x{}", size.columns, size.rows));
+        let mut echo = Bytes::from(format!("{}x{}", size.columns, size.rows));
         loop {
-            output.send(said).await.unwrap();
-            said = match input.recv().await.unwrap() {
+            output.send(echo).await.unwrap();
+            echo = match input.recv().await.unwrap() {
                 TerminalInput::Bytes(bytes) if bytes == "exit" => return TerminalEnd::ExitCode(7),
                 TerminalInput::Bytes(bytes) => bytes,
                 TerminalInput::Resize(size) => Bytes::from(format!("{}x{}", size.columns, size.rows)),

@@ -26,9 +26,9 @@ fn own() -> Certificate {
 }
 
 fn client(address: std::net::SocketAddr, trust: Trust) -> Client {
-    let patience = std::time::Duration::from_millis(300);
+    let timeout = std::time::Duration::from_millis(300);
     let builder = Client::builder().endpoint(format!("https://{address}")).token(ADMIN);
-    builder.trust(trust).patience(patience).build().unwrap()
+    builder.trust(trust).patience(timeout).build().unwrap()
 }
 
 #[tokio::test]
@@ -122,7 +122,7 @@ fn signed(name: &str, years: std::ops::Range<i32>) -> (Vec<u8>, Certificate) {
 }
 
 #[tokio::test]
-async fn what_is_wrong_with_a_certificate_is_told_at_once() {
+async fn a_wrong_certificate_is_reported_at_once() {
     let fixture = start().await;
     let (other, _) = signed("127.0.0.1", 2020..4000);
     for (name, years, wrong_authority, says) in [
@@ -148,7 +148,7 @@ async fn what_is_wrong_with_a_certificate_is_told_at_once() {
 }
 
 #[tokio::test]
-async fn http_and_https_taken_for_each_other_are_told() {
+async fn mixing_up_http_and_https_is_reported() {
     let fixture = start().await;
     let (address, _shutdown) = secure(&fixture, &own()).await;
     let plain = Client::builder().endpoint(format!("http://{address}")).token(ADMIN).build().unwrap();

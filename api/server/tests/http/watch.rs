@@ -30,7 +30,7 @@ async fn cluster(fixture: &Fixture, name: &str) {
 }
 
 #[tokio::test]
-async fn changes_are_told_as_they_happen() {
+async fn changes_are_reported_as_they_happen() {
     let fixture = start().await;
     fixture.seed().await;
     let client = fixture.client(VIEWER);
@@ -67,7 +67,7 @@ async fn a_watcher_that_comes_back_misses_nothing() {
 }
 
 #[tokio::test]
-async fn what_changes_at_once_is_told_in_pieces() {
+async fn many_changes_at_once_are_sent_in_pieces() {
     let fixture = start().await;
     cluster(&fixture, "before").await;
     let seen = fixture.handle.applied();
@@ -164,7 +164,7 @@ async fn a_watcher_goes_on_with_another_peer() {
 }
 
 #[tokio::test]
-async fn a_watcher_that_was_told_nothing_yet_misses_nothing_when_its_peer_goes() {
+async fn a_watcher_that_has_received_nothing_yet_misses_nothing_when_its_peer_stops() {
     let first = start().await;
     let second = serve(first.handle.clone(), Limits::default()).await;
     let builder = Client::builder().endpoint(first.url()).endpoint(second.url());

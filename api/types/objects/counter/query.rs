@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn variables_of_grafana_are_told_from_other_dollars() {
+    fn variables_of_grafana_are_distinguished_from_other_dollars() {
         let queries = [
             r#"up{job=~"$job"}"#,
             "rate(a[$__rate_interval])",

@@ -19,7 +19,7 @@ const SERIES_MAX: usize = 1000;
 const CHANGES_MAX: usize = 500;
 const RELEASE_CHARS_MAX: usize = 64;
 /// The tolerance for changes of the boot time, which drifts while the host's clock is adjusted.
-const WAVERING_SECONDS: f64 = 5.0;
+const DRIFT_SECONDS_MAX: f64 = 5.0;
 /// A sample has the time at which its reading was due, so it may be a little older than what it says.
 const READING_MS: i64 = 30_000;
 
@@ -43,9 +43,9 @@ pub(crate) async fn read(
     times: Range<Timestamp>,
 ) -> Result<Vec<Boot>, Problem> {
     let deadline = Instant::now() + TIMEOUT;
-    let turn = request.ctx.queries().acquire(&request.caller()?.actor);
-    let turn = tokio::time::timeout_at(deadline.into(), turn).await;
-    let turn = turn.map_err(|_| Problem::unavailable("too many queries are waiting: try again"))??;
+    let permit = request.ctx.queries().acquire(&request.caller()?.actor);
+    let permit = tokio::time::timeout_at(deadline.into(), permit).await;
+    let permit = permit.map_err(|_| Problem::unavailable("too many queries are waiting: try again"))??;
     let (querier, _cancel) = querier_for(request, deadline)?;
     let created =
         request.ctx.handle().read(|state| state.object(Kind::Node, host).map(|object| object.meta.created));
@@ -56,7 +56,7 @@ pub(crate) async fn read(
         times.start.0.saturating_sub(margin).max(0)..times.end.0.min(request.ctx.now().0).max(0) + margin;
     let host = host.clone();
     let done = blocking::spawn(move || {
-        let _turn = turn;
+        let _permit = permit;
         let series = HostSeries { storage: &querier, host: &host, created };
         let mut boots = series.reboots(&times_ms)?;
         boots.extend(series.kernels(&times_ms)?);
@@ -83,7 +83,7 @@ impl HostSeries<'_> {
         let mut points: Vec<Point> = series.into_iter().flat_map(|(_, points)| points).collect();
         points.sort_by_key(|point| point.at_ms);
         let mut boots = Vec::new();
-        let jumps = points.windows(2).rev().filter(|pair| pair[1].value - pair[0].value > WAVERING_SECONDS);
+        let jumps = points.windows(2).rev().filter(|pair| pair[1].value - pair[0].value > DRIFT_SECONDS_MAX);
         for pair in jumps.take(CHANGES_MAX) {
             if self.is_same_machine(pair[0].at_ms, pair[1].at_ms) {
                 let clock_lead_ms = self.clock_lead_ms(pair[1].at_ms)?;
@@ -182,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reboot_is_told_from_a_step_of_the_clock() {
+    fn a_reboot_is_distinguished_from_a_step_of_the_clock() {
         let before = Point { at_ms: 9_000_000, value: 1000.0 };
         for (case, boot_seconds, clock_lead_ms, expected) in [
             ("a reboot", 9050.0, Some(0), Some(9_050_000)),

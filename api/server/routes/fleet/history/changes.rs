@@ -331,7 +331,7 @@ fn change_of(run: HostRun, content: Content) -> Change {
     }
 }
 
-/// Whether an event tells what was done, and not only what was observed.
+/// Whether an event records what was done, and not only what was observed.
 fn is_edit(event: &Event) -> bool {
     use FactType::*;
 

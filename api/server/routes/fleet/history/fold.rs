@@ -21,7 +21,7 @@ pub(super) enum ChangeKind {
     Kernel,
 }
 
-/// What tells apart changes that have the same title.
+/// Distinguishes changes that have the same title.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Content {
     /// The title alone identifies the change.

@@ -91,7 +91,9 @@ pub(super) async fn undo(mut request: Request) -> Answer {
             Err(why) => left.push(unchanged(&request, kind, &name, &why)),
         }
     }
-    for (host, deletion) in request.ctx.handle().read(|state| followed_hosts::going_along(state, &changes)) {
+    for (host, deletion) in
+        request.ctx.handle().read(|state| followed_hosts::dependent_deletions(state, &changes))
+    {
         changes.push(deletion);
         uids.push(None);
         objects.push(format!("{} `{host}`", Kind::Node));
@@ -190,8 +192,8 @@ async fn of_object(
     made_by: Option<EventId>,
 ) -> Result<Reversal, Problem> {
     let most = if version.is_some() { CHANGES_MAX } else { 1 };
-    let is_its = |_: &State, event: &Event| event.kind.changed_object() == Some((kind, name));
-    let events = newest_matches(request, None, most, is_its).await?;
+    let changes_this_object = |_: &State, event: &Event| event.kind.changed_object() == Some((kind, name));
+    let events = newest_matches(request, None, most, changes_this_object).await?;
     let last = events.first().ok_or_else(|| Problem::not_found(format!("history of {kind}"), name))?;
     let change = match version {
         None => request.ctx.handle().read(|state| reverse(state, kind, name, last)),
@@ -242,11 +244,11 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
         _ => return Err(Irreversible::FieldsNotKept),
     };
     let present = state.object(kind, name);
-    let is_as_left = match (present, after) {
+    let is_unchanged_since = match (present, after) {
         (Some(present), Some(after)) => is_same(present, after),
         (present, after) => present.is_none() && after.is_none(),
     };
-    if !is_as_left {
+    if !is_unchanged_since {
         return Err(Irreversible::ChangedLater { kind, name: name.clone() });
     }
     match (before, present) {

@@ -15,7 +15,7 @@ use rscaler_access::Access;
 use rscaler_types::Problem;
 use rscaler_types::{TerminalMessage, TerminalSize};
 
-/// The size of a terminal if the client does not say it.
+/// The size of a terminal if the client gives none.
 const USUAL: TerminalSize = TerminalSize { columns: 80, rows: 24 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {

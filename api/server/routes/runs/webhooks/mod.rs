@@ -12,7 +12,7 @@ use rscaler_model::{Actor, Job, Kind, MIB, Name, Scope};
 use rscaler_types::{Problem, WebhookAnswer};
 use warp::http::StatusCode;
 
-use self::payload::{Payload, Wanted};
+use self::payload::{Payload, RequestedRun};
 use crate::blocking;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
@@ -103,18 +103,18 @@ fn count_as_guess(request: &Request) -> Result<usize, Problem> {
     request.ctx.limiter().check_wrong_token(request.address).map(|()| BODY_BYTES_MAX)
 }
 
-/// A large body keeps a thread busy for a while, and takes more memory than its text, so it waits for its turn.
+/// A large body keeps a thread busy for a while, and takes more memory than its text, so it waits for a permit.
 async fn parse(request: &Request, body: Bytes) -> Result<Payload, Problem> {
     if body.len() <= USUAL_BYTES_MAX {
         return Payload::read(&request.headers, &body);
     }
     let headers = request.headers.clone();
-    let turn = request.ctx.parsing().acquire(&Actor::System).await?;
-    let parsed = blocking::spawn(move || (Payload::read(&headers, &body), turn).0);
+    let permit = request.ctx.parsing().acquire(&Actor::System).await?;
+    let parsed = blocking::spawn(move || (Payload::read(&headers, &body), permit).0);
     parsed.await.map_err(|error| Problem::internal(&error))?
 }
 
-/// Returns the job if the request knows its secret. The refusal does not tell whether there is such a job.
+/// Returns the job if the request knows its secret. The refusal does not reveal whether there is such a job.
 async fn authenticate(request: &Request, name: &Name, body: &[u8]) -> Result<Job, Problem> {
     let ctx = &request.ctx;
     if let Some(job) = job_with_secret(request, name, body) {
@@ -143,10 +143,10 @@ fn job_with_secret(request: &Request, name: &Name, body: &[u8]) -> Option<Job> {
 async fn start(
     request: &Request,
     job: &Name,
-    wanted: Wanted,
+    wanted: RequestedRun,
     warnings: &mut BTreeSet<String>,
 ) -> Result<Reply, Problem> {
-    let Wanted { with, choices, delivery } = wanted;
+    let RequestedRun { with, choices, delivery } = wanted;
     let handle = request.ctx.handle();
     // Check the start locally first, so that a repeated or refused request adds no entry to the replicated log.
     if let Some(run) = handle.read(|state| state.run_of_delivery(job, &delivery)) {

@@ -34,7 +34,7 @@ pub(super) struct Payload {
 }
 
 /// A run that a request asks for.
-pub(super) struct Wanted {
+pub(super) struct RequestedRun {
     pub(super) with: Arguments,
     pub(super) choices: JobChoices,
     pub(super) delivery: Delivery,
@@ -58,11 +58,11 @@ pub(super) enum Ignored {
 }
 
 /// A run, or why the webhook does not select it. An error if it is selected, but lacks a value.
-type Selection = Result<Result<Wanted, Ignored>, Problem>;
+type Selection = Result<Result<RequestedRun, Ignored>, Problem>;
 
 impl Payload {
     pub(super) fn read(headers: &HeaderMap, bytes: &[u8]) -> Result<Payload, Problem> {
-        // Unless it is told otherwise, GitHub sends a form with the JSON in one field.
+        // By default, GitHub sends a form with the JSON in one field.
         let body = match bytes.strip_prefix(b"payload=") {
             Some(field) => parse(unescape(&String::from_utf8_lossy(field))?.as_bytes())?,
             None if bytes.is_empty() => Value::Null,
@@ -113,12 +113,12 @@ impl Payload {
             .keys()
             .any(|path| matches!(parts(path).join(".").as_str(), "status" | "alert.status"));
         let alerts = self.body["alerts"].as_array().into_iter().flatten();
-        let is_news = |alert: &&Value| match (is_for_each, asks_for_status) {
+        let is_chosen = |alert: &&Value| match (is_for_each, asks_for_status) {
             (true, true) => true,
             (false, true) => alert["status"] == self.body["status"],
             (_, false) => alert["status"] == "firing",
         };
-        let alerts: Vec<&Value> = alerts.filter(is_news).collect();
+        let alerts: Vec<&Value> = alerts.filter(is_chosen).collect();
         // Keep only the chosen alerts in the body, so that `alerts.0` does not refer to a resolved alert.
         let mut body = self.body.clone();
         body["alerts"] = alerts.iter().copied().cloned().collect();
@@ -244,7 +244,7 @@ impl Fields<'_> {
             .as_ref()
             .map(|path| self.text(path)?.ok_or_else(|| missing_field(path, "the ref")));
         let choices = JobChoices { reference: reference.transpose()?, ..JobChoices::default() };
-        Ok(Ok(Wanted { with, choices, delivery }))
+        Ok(Ok(RequestedRun { with, choices, delivery }))
     }
 
     /// `None` if the field is missing or `null`.
@@ -320,7 +320,7 @@ mod tests {
         };
         let show = |selection: Selection| {
             let selected = selection.map_err(|problem| problem.detail)?;
-            let Wanted { with, delivery, .. } = selected.map_err(|reason| reason.to_string())?;
+            let RequestedRun { with, delivery, .. } = selected.map_err(|reason| reason.to_string())?;
             Ok((json!(with["value"]).as_str().unwrap().to_string(), delivery.ids))
         };
         Payload::read(&HeaderMap::new(), body.as_bytes())

@@ -17,7 +17,7 @@ pub(super) type Origin<T> = [T; 5];
 
 /// A decoded remote-write request.
 #[derive(Debug)]
-pub(super) struct Sent {
+pub(super) struct DecodedRequest {
     pub(super) metrics: Vec<String>,
     pub(super) origins: Vec<Origin<String>>,
     pub(super) series: Vec<Series>,
@@ -28,7 +28,7 @@ pub(super) struct Sent {
     pub(super) malformed: BTreeMap<usize, (u32, String)>,
 }
 
-/// Its numbers are indexes into the lists of [`Sent`].
+/// Its numbers are indexes into the lists of [`DecodedRequest`].
 #[derive(Debug)]
 pub(super) struct Series {
     pub(super) metric: usize,
@@ -52,7 +52,7 @@ enum Malformed<'a> {
     NativeHistogram { metric: &'a str },
 }
 
-impl Sent {
+impl DecodedRequest {
     /// The metric and all labels but those of the origin, as `rscaler_series::labelled` writes them. It has `host`, though.
     pub(super) fn set(&self, series: &Series) -> &str {
         &self.sets[series.set.clone()]
@@ -74,7 +74,7 @@ impl Sent {
     }
 }
 
-pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
+pub(super) fn decode(plain: &[u8]) -> Result<DecodedRequest, Problem> {
     let mut metrics = Numbered::default();
     let mut origins = Numbered::default();
     let mut series = Vec::with_capacity(SampleBatch::ROWS_MAX);
@@ -113,7 +113,7 @@ pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
     let metrics =
         metrics.all.into_iter().map(|metric| String::from_utf8_lossy(metric).into_owned()).collect();
     let origins = origins.all.into_iter().map(|origin| origin.map(String::from)).collect();
-    Ok(Sent { metrics, origins, series, sets, rest, malformed })
+    Ok(DecodedRequest { metrics, origins, series, sets, rest, malformed })
 }
 
 /// The value of the label `__name__`; empty if there is none.

@@ -4,12 +4,12 @@ use proptest::prelude::*;
 
 use prost::encoding;
 
-use super::decode::Sent;
+use super::decode::DecodedRequest;
 use super::pushed::{counter_name, host, write_instance};
 use super::wire::*;
 use rscaler_types::Problem;
 
-fn decode(body: &[u8]) -> Result<Sent, Problem> {
+fn decode(body: &[u8]) -> Result<DecodedRequest, Problem> {
     super::decode::decode(&decompress(body)?)
 }
 

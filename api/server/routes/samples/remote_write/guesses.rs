@@ -6,13 +6,17 @@ use std::time::Duration;
 use rscaler_model::{CounterSource, Name};
 use rscaler_state::State;
 
-use super::{Asker, Found, counters, own_node_exactly, split_port};
+use super::{Found, LookupContext, counters, own_node_exactly, split_port};
 
 /// After this time without samples, a full name gives up its node. So a machine can move to another domain.
 const KEPT_FOR: Duration = Duration::from_secs(24 * 3600);
 
 /// The caller's node for a full name, with its cluster. `None` if no node is named like its first part.
-pub(super) fn node_of(state: &State, (caller, guessed): Asker<'_>, host: &str) -> Option<Found<Name>> {
+pub(super) fn node_of(
+    state: &State,
+    (caller, guessed): LookupContext<'_>,
+    host: &str,
+) -> Option<Found<Name>> {
     let (first, _) = host.split_once('.')?;
     if is_address(host) || state.nodes_at_host(host).next().is_some() {
         return None;
@@ -34,7 +38,7 @@ fn is_address(host: &str) -> bool {
     host.parse::<IpAddr>().is_ok()
 }
 
-/// The full name in the oldest series that agents have lately sent for a node.
+/// The full name in the oldest series that agents have recently sent for a node.
 fn stored_name(state: &State, node: &Name, first: &str) -> Option<String> {
     let store = state.series();
     let since = state.clock().wall - KEPT_FOR;

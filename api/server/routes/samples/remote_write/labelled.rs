@@ -12,10 +12,10 @@ use rscaler_series::KeyRef;
 use rscaler_series::labelled::{SET_BYTES_MAX, read_set, write_set, write_target};
 use rscaler_state::State;
 
-use super::decode::{Origin, Sent};
+use super::decode::{DecodedRequest, Origin};
 use super::relabelled::Relabelled;
 use super::wire::Sample;
-use super::{Asker, NotStored, Tally, look_up, own_node, split_port};
+use super::{LookupContext, NotStored, WriteSummary, look_up, own_node, split_port};
 use crate::request::Request;
 use crate::routes::samples::write::{NOTHING, add};
 use rscaler_access::OPERATE;
@@ -31,7 +31,7 @@ const DROPPED: &str = "`metric_relabel_configs` drops it";
 const AHEAD: &str = "samples are more than 5 minutes ahead of the control plane's clock: set the clock of the machine that measures";
 
 /// Where the series of an origin are stored.
-struct Home {
+struct ResolvedTarget {
     /// The node and its cluster.
     node: Option<(Name, Name)>,
     /// The hostname of the host in `node`.
@@ -41,17 +41,17 @@ struct Home {
     exported: Vec<(&'static str, String)>,
 }
 
-fn home(
+fn resolve_target(
     state: &State,
-    asker @ (caller, _): Asker<'_>,
+    context @ (caller, _): LookupContext<'_>,
     origin: &Origin<String>,
-) -> Result<Home, &'static str> {
+) -> Result<ResolvedTarget, &'static str> {
     let [cluster, instance, job, node, host] = origin.each_ref().map(String::as_str);
     let address = split_port(instance).0;
     let mut found = Err("it has none of the labels `node`, `instance` and `host`");
     for host in [node, address, host].into_iter().filter(|host| !host.is_empty()) {
         found = found.or_else(|_| {
-            let (name, own) = own_node(state, asker, host)?;
+            let (name, own) = own_node(state, context, host)?;
             // Otherwise the admin of a cluster could name a node so that it gets the series of another cluster.
             let is_named = Name::new(cluster)
                 .is_ok_and(|name| name != own && state.object(Kind::Cluster, &name).is_some());
@@ -78,59 +78,59 @@ fn home(
     let node = found.ok();
     let host = node.as_ref().and_then(|(name, _)| state.node(name));
     let hostname = host.map(|host| host.hostname.clone()).unwrap_or_default();
-    Ok(Home { node, hostname, target, exported })
+    Ok(ResolvedTarget { node, hostname, target, exported })
 }
 
-/// A series that a counter takes.
-pub(super) struct Placed<'a> {
-    /// The index of the counter in [`Takers`].
-    taker: usize,
+/// A series of the request, with the counter that accepts it.
+pub(super) struct SeriesToStore<'a> {
+    /// The index of the counter in [`RemoteWriteCounters`].
+    counter_index: usize,
     counter: &'a Name,
-    home: &'a Home,
+    resolved: &'a ResolvedTarget,
     set: Cow<'a, str>,
     pub(super) samples: &'a [Sample],
     /// Whether the peers store it, and don't only forward it.
     pub(super) is_kept: bool,
 }
 
-impl Placed<'_> {
+impl SeriesToStore<'_> {
     fn source(&self) -> Source<'_> {
         let (node, cluster) =
-            self.home.node.as_ref().map_or(("", ""), |(node, cluster)| (node.as_str(), cluster.as_str()));
-        Source { node, cluster, target: &self.home.target }
+            self.resolved.node.as_ref().map_or(("", ""), |(node, cluster)| (node.as_str(), cluster.as_str()));
+        Source { node, cluster, target: &self.resolved.target }
     }
 
     pub(super) fn key(&self) -> KeyRef<'_> {
-        let node = self.home.node.as_ref().map_or("", |(node, _)| node.as_str());
-        KeyRef::labelled(self.counter.as_str(), node, &self.home.target, &self.set)
+        let node = self.resolved.node.as_ref().map_or("", |(node, _)| node.as_str());
+        KeyRef::labelled(self.counter.as_str(), node, &self.resolved.target, &self.set)
     }
 }
 
 /// The counters of type `remote-write`, and what the state says about one request.
-pub(super) struct Takers {
+pub(super) struct RemoteWriteCounters {
     counters: Vec<(Name, Arc<Counter>)>,
     /// The forwarding route of each counter, if it has one.
     routes: Vec<Option<Arc<Route>>>,
     /// For each metric, the counters that keep it.
-    keepers: Vec<Vec<usize>>,
+    counters_by_metric: Vec<Vec<usize>>,
     /// For each origin, where its series are stored, or why they can't be.
-    homes: Vec<Result<Home, &'static str>>,
-    /// For each counter with `metric_relabel_configs`: what they make of the request, and the homes of that.
-    relabelled: Vec<Option<(Relabelled, Vec<Result<Home, &'static str>>)>>,
+    targets: Vec<Result<ResolvedTarget, &'static str>>,
+    /// For each counter with `metric_relabel_configs`: what they make of the request, and the targets of the resulting origins.
+    relabelled: Vec<Option<(Relabelled, Vec<Result<ResolvedTarget, &'static str>>)>>,
 }
 
 /// Why a counter does not take a series.
 enum Refusal {
     Dropped,
     /// It belongs to none of the counter's clusters.
-    Homeless(NotStored),
+    NotCovered(NotStored),
     /// The labels that it would get can't be stored.
-    Spoiled(&'static str),
+    InvalidLabels(&'static str),
 }
 
 /// Only a counter of all clusters covers a series without a host.
-fn covers(counter: &Counter, home: Option<&Home>) -> bool {
-    match home.and_then(|home| home.node.as_ref()) {
+fn covers(counter: &Counter, resolved: Option<&ResolvedTarget>) -> bool {
+    match resolved.and_then(|resolved| resolved.node.as_ref()) {
         Some((_, cluster)) => counter.covers(cluster),
         None => counter.clusters.contains(&ClusterSelector::All),
     }
@@ -140,58 +140,71 @@ fn keeps(counter: &Counter, metric: &str) -> bool {
     counter.filter().is_some_and(|filter| filter.accepts(metric))
 }
 
-impl Takers {
+impl RemoteWriteCounters {
     /// `None` if there is no such counter.
-    pub(super) fn of(request: &Request, caller: &Caller, sent: &Sent) -> Option<Takers> {
+    pub(super) fn of(
+        request: &Request,
+        caller: &Caller,
+        sent: &DecodedRequest,
+    ) -> Option<RemoteWriteCounters> {
         let handle = request.ctx.handle();
         let counters = handle
             .read(|state| super::counters(state, |source| matches!(source, CounterSource::RemoteWrite(_))));
         if counters.is_empty() {
             return None;
         }
-        let homes = |origins: &[Origin<String>]| {
+        let targets = |origins: &[Origin<String>]| {
             look_up(handle, origins, |state, origin| {
-                home(state, (caller, request.ctx.guessed_names()), origin)
+                resolve_target(state, (caller, request.ctx.guessed_names()), origin)
             })
         };
         let relabel = |(_, counter): &(Name, Arc<Counter>)| {
             let relabelled = Relabelled::of(counter.filter()?, sent)?;
-            let homes = homes(&relabelled.origins);
-            Some((relabelled, homes))
+            let targets = targets(&relabelled.origins);
+            Some((relabelled, targets))
         };
-        Some(Takers {
+        Some(RemoteWriteCounters {
             relabelled: counters.iter().map(relabel).collect(),
             routes: counters.iter().map(|(counter, _)| request.ctx.forwarder()?.route(counter)).collect(),
-            keepers: sent.metrics.iter().map(|metric| keepers_of(&counters, metric)).collect(),
-            homes: homes(&sent.origins),
+            counters_by_metric: sent
+                .metrics
+                .iter()
+                .map(|metric| counters_keeping(&counters, metric))
+                .collect(),
+            targets: targets(&sent.origins),
             counters,
         })
     }
 
     pub(super) fn want(&self, metric: usize) -> bool {
-        !self.keepers[metric].is_empty()
+        !self.counters_by_metric[metric].is_empty()
     }
 
     /// The series that are stored or forwarded. Counts the samples of all but the stored ones.
-    pub(super) fn place<'a>(&'a self, sent: &'a Sent, now_ms: i64, tally: &mut Tally) -> Vec<Placed<'a>> {
+    pub(super) fn place<'a>(
+        &'a self,
+        sent: &'a DecodedRequest,
+        now_ms: i64,
+        summary: &mut WriteSummary,
+    ) -> Vec<SeriesToStore<'a>> {
         let mut placed = Vec::with_capacity(sent.series.len());
         for (position, series) in sent.series.iter().enumerate() {
             let metric = &sent.metrics[series.metric];
             let count = sent.samples(series).len() as u32;
             if !self.want(series.metric) {
-                tally.skip(count, || format!("`{metric:.80}`: `keep` or `drop` leaves it out"));
+                summary.skip(count, || format!("`{metric:.80}`: `keep` or `drop` leaves it out"));
                 continue;
             }
             let describe = |why| format!("`{metric:.80}` of `{:.80}`: {why}", sent.origins[series.origin][1]);
-            match self.place_one(sent, position, tally) {
+            match self.place_one(sent, position, summary) {
                 Ok(place) => {
                     if !place.is_kept {
-                        add(&mut tally.total, only_forwarded(now_ms, &place.set, place.samples));
+                        add(&mut summary.total, only_forwarded(now_ms, &place.set, place.samples));
                     }
                     placed.push(place);
                 }
-                Err(NotStored::Unwanted(why)) => tally.skip(count, || describe(why)),
-                Err(NotStored::Invalid(why)) => tally.lose(count, || describe(why)),
+                Err(NotStored::Unwanted(why)) => summary.skip(count, || describe(why)),
+                Err(NotStored::Invalid(why)) => summary.lose(count, || describe(why)),
             }
         }
         placed
@@ -201,96 +214,108 @@ impl Takers {
     /// counter that has no other claim to it gives way to one that has.
     fn place_one<'a>(
         &'a self,
-        sent: &'a Sent,
+        sent: &'a DecodedRequest,
         position: usize,
-        tally: &mut Tally,
-    ) -> Result<Placed<'a>, NotStored> {
+        summary: &mut WriteSummary,
+    ) -> Result<SeriesToStore<'a>, NotStored> {
         let series = &sent.series[position];
-        let sender = self.homes[series.origin].as_ref().ok();
+        let sender = self.targets[series.origin].as_ref().ok();
         let mut why = NotStored::Unwanted(DROPPED);
-        let mut spoiled = None;
-        let mut fallback: Option<Placed<'a>> = None;
-        for &taker in &self.keepers[series.metric] {
-            let covers_sender = covers(&self.counters[taker].1, sender);
-            let place = match self.offer(sent, position, taker) {
+        let mut invalid_labels = None;
+        let mut fallback: Option<SeriesToStore<'a>> = None;
+        for &counter_index in &self.counters_by_metric[series.metric] {
+            let covers_sender = covers(&self.counters[counter_index].1, sender);
+            let place = match self.offer(sent, position, counter_index) {
                 Ok(place) => place,
                 Err(Refusal::Dropped) => continue,
-                Err(Refusal::Homeless(reason)) => {
+                Err(Refusal::NotCovered(reason)) => {
                     why = reason;
                     continue;
                 }
-                Err(Refusal::Spoiled(reason)) if covers_sender => {
+                Err(Refusal::InvalidLabels(reason)) if covers_sender => {
                     return fallback.ok_or(NotStored::Invalid(reason));
                 }
-                Err(Refusal::Spoiled(reason)) => {
-                    spoiled = spoiled.or(Some(reason));
+                Err(Refusal::InvalidLabels(reason)) => {
+                    invalid_labels = invalid_labels.or(Some(reason));
                     continue;
                 }
             };
             // A series that was sent for no host is taken from no cluster.
             let is_hostless = sender.is_none_or(|sender| sender.node.is_none());
-            let has_claim = covers_sender || is_hostless || self.names_host(sent, position, place.home);
+            let has_claim = covers_sender || is_hostless || self.names_host(sent, position, place.resolved);
             match &fallback {
                 None if has_claim => return Ok(place),
                 None => fallback = Some(place),
                 // Within its own clusters, the earlier counter takes nothing from anybody.
-                Some(first) if covers(&self.counters[first.taker].1, Some(place.home)) => {
+                Some(first) if covers(&self.counters[first.counter_index].1, Some(place.resolved)) => {
                     if has_claim {
                         break;
                     }
                 }
                 Some(first) if has_claim => {
-                    tally.contest(place.counter, first.counter);
+                    summary.note_conflict(place.counter, first.counter);
                     return Ok(place);
                 }
-                Some(first) => tally.contest(first.counter, place.counter),
+                Some(first) => summary.note_conflict(first.counter, place.counter),
             }
         }
-        fallback.ok_or(spoiled.map_or(why, NotStored::Invalid))
+        fallback.ok_or(invalid_labels.map_or(why, NotStored::Invalid))
     }
 
     /// Where one counter would store a series.
-    fn offer<'a>(&'a self, sent: &'a Sent, position: usize, taker: usize) -> Result<Placed<'a>, Refusal> {
+    fn offer<'a>(
+        &'a self,
+        sent: &'a DecodedRequest,
+        position: usize,
+        counter_index: usize,
+    ) -> Result<SeriesToStore<'a>, Refusal> {
         let series = &sent.series[position];
-        let (home, set) = match &self.relabelled[taker] {
-            Some((relabelled, homes)) => match &relabelled.series[position] {
-                Some(Ok((origin, set))) => (&homes[*origin], set.as_str()),
-                Some(Err(why)) => return Err(Refusal::Spoiled(why)),
+        let (resolved, set) = match &self.relabelled[counter_index] {
+            Some((relabelled, targets)) => match &relabelled.series[position] {
+                Some(Ok((origin, set))) => (&targets[*origin], set.as_str()),
+                Some(Err(why)) => return Err(Refusal::InvalidLabels(why)),
                 None => return Err(Refusal::Dropped),
             },
-            None => (&self.homes[series.origin], sent.set(series)),
+            None => (&self.targets[series.origin], sent.set(series)),
         };
-        let home = home.as_ref().map_err(|&why| Refusal::Homeless(NotStored::Invalid(why)))?;
-        let (name, counter) = &self.counters[taker];
-        if !covers(counter, Some(home)) {
-            let why = if home.node.is_some() {
+        let resolved = resolved.as_ref().map_err(|&why| Refusal::NotCovered(NotStored::Invalid(why)))?;
+        let (name, counter) = &self.counters[counter_index];
+        if !covers(counter, Some(resolved)) {
+            let why = if resolved.node.is_some() {
                 NotStored::Unwanted(UNCOVERED)
             } else {
                 NotStored::Invalid(HOSTLESS)
             };
-            return Err(Refusal::Homeless(why));
+            return Err(Refusal::NotCovered(why));
         }
-        let is_kept = self.routes[taker].as_ref().is_none_or(|route| route.keeps(read_set(set).0));
-        let set = home.set_of(set).map_err(Refusal::Spoiled)?;
-        Ok(Placed { taker, counter: name, home, set, samples: sent.samples(series), is_kept })
+        let is_kept = self.routes[counter_index].as_ref().is_none_or(|route| route.keeps(read_set(set).0));
+        let set = resolved.set_of(set).map_err(Refusal::InvalidLabels)?;
+        Ok(SeriesToStore {
+            counter_index,
+            counter: name,
+            resolved,
+            set,
+            samples: sent.samples(series),
+            is_kept,
+        })
     }
 
-    /// Whether the sender itself has named the host of `home` in a label.
-    fn names_host(&self, sent: &Sent, position: usize, home: &Home) -> bool {
+    /// Whether the sender itself has named the host of `resolved` in a label.
+    fn names_host(&self, sent: &DecodedRequest, position: usize, resolved: &ResolvedTarget) -> bool {
         let series = &sent.series[position];
         // Not the job: many hosts share one, so a host that is named after it would get the series of them all.
         let [_, instance, _, node, host] = &sent.origins[series.origin];
-        [instance, node, host].iter().any(|value| home.is_named_in(value))
-            || read_set(sent.set(series)).1.iter().any(|(_, value)| home.is_named_in(value))
+        [instance, node, host].iter().any(|value| resolved.is_named_in(value))
+            || read_set(sent.set(series)).1.iter().any(|(_, value)| resolved.is_named_in(value))
     }
 
-    pub(super) async fn forward(&self, client: &str, now_ms: i64, placed: &[Placed<'_>]) {
+    pub(super) async fn forward(&self, client: &str, now_ms: i64, placed: &[SeriesToStore<'_>]) {
         if self.routes.iter().all(Option::is_none) {
             return;
         }
         for some in placed.chunks(SampleBatch::ROWS_MAX) {
-            for same in some.chunk_by(|one, next| one.taker == next.taker) {
-                let Some(route) = &self.routes[same[0].taker] else { continue };
+            for same in some.chunk_by(|one, next| one.counter_index == next.counter_index) {
+                let Some(route) = &self.routes[same[0].counter_index] else { continue };
                 let mut batch = Batch::new(now_ms, AGENT_DELAY_MS).sent_by(client);
                 for place in same {
                     batch.add(
@@ -307,7 +332,12 @@ impl Takers {
 
     /// Stores descriptions that are missing. Agents repeat theirs, so one command is enough for each request. They count for all
     /// clusters, so they need the right for all.
-    pub(super) async fn describe(&self, request: &Request, sent: &Sent, part: u32) -> Result<(), Problem> {
+    pub(super) async fn describe(
+        &self,
+        request: &Request,
+        sent: &DecodedRequest,
+        part: u32,
+    ) -> Result<(), Problem> {
         if sent.rest.metadata.is_empty() || !request.caller()?.has(OPERATE) {
             return Ok(());
         }
@@ -328,11 +358,11 @@ impl Takers {
 }
 
 /// The positions of the counters that keep a metric.
-fn keepers_of(counters: &[(Name, Arc<Counter>)], metric: &str) -> Vec<usize> {
+fn counters_keeping(counters: &[(Name, Arc<Counter>)], metric: &str) -> Vec<usize> {
     (0..counters.len()).filter(|at| keeps(&counters[*at].1, metric)).collect()
 }
 
-impl Home {
+impl ResolvedTarget {
     /// Whether a name, an address or a URL means the node.
     fn is_named_in(&self, value: &str) -> bool {
         let Some((node, _)) = &self.node else { return false };

@@ -20,8 +20,8 @@ use rscaler_model::{Counter, CounterSource, Kind, Name, Spec};
 use rscaler_state::State;
 use warp::http::{StatusCode, header};
 
-use self::decode::Sent;
-use self::labelled::Takers;
+use self::decode::DecodedRequest;
+use self::labelled::RemoteWriteCounters;
 use self::pushed::Pushed;
 use super::write::{self, NOTHING, Row, Sender, add};
 use crate::blocking;
@@ -36,20 +36,20 @@ use rscaler_types::{Problem, ResourceRef, SamplesPushed};
 /// How many names are looked up while the state is locked.
 const NAMES_AT_ONCE: usize = 1024;
 
-/// What has become of a request.
-struct Tally {
+/// Counts the samples of a request that were stored or dropped, and keeps the first reason of each kind.
+struct WriteSummary {
     total: SamplesPushed,
     /// How many of the dropped samples are no loss: no counter wants them, or they were stored before.
     harmless: u32,
     /// The first sample that no counter wants. That is no mistake, and must not hide one.
     unwanted: Option<String>,
     /// The first conflict between counters of different clusters. The sample is stored, but one of them lacks it.
-    contested: Option<String>,
+    conflict: Option<String>,
 }
 
-impl Tally {
-    fn contest(&mut self, winner: &Name, loser: &Name) {
-        self.contested.get_or_insert_with(|| {
+impl WriteSummary {
+    fn note_conflict(&mut self, winner: &Name, loser: &Name) {
+        self.conflict.get_or_insert_with(|| {
             format!(
                 "counter `{winner}` stores series that counter `{loser}` relabels to a host which none of their labels names: \
                  send the label `node`, or narrow the rules of one counter"
@@ -63,7 +63,8 @@ impl Tally {
     }
 
     fn skip(&mut self, samples: u32, why: impl FnOnce() -> String) {
-        (self.total.dropped, self.harmless) = (self.total.dropped + samples, self.harmless + samples);
+        self.total.dropped += samples;
+        self.harmless += samples;
         self.unwanted.get_or_insert_with(why);
     }
 }
@@ -101,13 +102,13 @@ async fn receive(mut request: Request) -> Answer {
         return Err(Problem::media_type("this takes remote write 1.0, with `Content-Encoding: snappy`"));
     }
     let body = request.bytes(wire::BODY_BYTES_MAX).await?;
-    let turn = request.ctx.parsing().acquire(&request.caller()?.actor).await?;
+    let permit = request.ctx.parsing().acquire(&request.caller()?.actor).await?;
     let decode = move || wire::decompress(&body).and_then(|plain| decode::decode(&plain));
-    let decoded = blocking::spawn(move || (decode(), turn).0);
+    let decoded = blocking::spawn(move || (decode(), permit).0);
     let sent = decoded.await.map_err(|error| Problem::internal(&error))??;
     // Reserve memory for the decoded request, which can be a hundred times larger than the compressed body.
     request.reserve(sent.bytes())?;
-    let Tally { total, harmless, unwanted, contested } = store(&request, &sent).await?;
+    let WriteSummary { total, harmless, unwanted, conflict } = store(&request, &sent).await?;
     let caller = request.caller()?;
     let lost = total.dropped - harmless;
     request.ctx.metrics().left_out(lost);
@@ -124,7 +125,7 @@ async fn receive(mut request: Request) -> Answer {
         if request.ctx.may_warn_of_agent(sender) {
             tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
         }
-    } else if let Some(why) = &contested {
+    } else if let Some(why) = &conflict {
         losses.note_loss(sender, why);
     } else if let Some(why) = &unwanted
         && total.accepted == 0
@@ -150,22 +151,27 @@ fn is_sent_by(request: &Request, program: &str) -> bool {
         .is_some_and(|agent| agent.as_bytes().starts_with(program.as_bytes()))
 }
 
-async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
+async fn store(request: &Request, sent: &DecodedRequest) -> Result<WriteSummary, Problem> {
     let caller = request.caller()?;
     let now_ms = request.ctx.now().0;
-    let mut tally = Tally { total: NOTHING, harmless: 0, unwanted: None, contested: None };
-    let takers = Takers::of(request, caller, sent);
-    let pushed = Pushed::of(request, caller, sent, takers.is_some(), &mut tally);
+    let mut summary = WriteSummary { total: NOTHING, harmless: 0, unwanted: None, conflict: None };
+    let labelled_counters = RemoteWriteCounters::of(request, caller, sent);
+    let pushed = Pushed::of(request, caller, sent, labelled_counters.is_some(), &mut summary);
     for (metric, (samples, why)) in &sent.malformed {
         let has_no_name = sent.metrics[*metric].is_empty();
-        if has_no_name || pushed.want(*metric) || takers.as_ref().is_some_and(|takers| takers.want(*metric)) {
-            tally.lose(*samples, || why.clone());
+        if has_no_name
+            || pushed.want(*metric)
+            || labelled_counters.as_ref().is_some_and(|labelled_counters| labelled_counters.want(*metric))
+        {
+            summary.lose(*samples, || why.clone());
         }
     }
-    let placed = takers.as_ref().map_or_else(Vec::new, |takers| takers.place(sent, now_ms, &mut tally));
+    let placed = labelled_counters
+        .as_ref()
+        .map_or_else(Vec::new, |labelled_counters| labelled_counters.place(sent, now_ms, &mut summary));
     let mut keys = Vec::with_capacity(sent.series.len());
     let mut rows = Vec::with_capacity(sent.rest.samples.len());
-    pushed.add_rows(sent, &mut keys, &mut rows, &mut tally);
+    pushed.add_rows(sent, &mut keys, &mut rows, &mut summary);
     for place in placed.iter().filter(|place| place.is_kept) {
         rows.extend(place.samples.iter().map(|sample| Row {
             series: keys.len(),
@@ -176,14 +182,14 @@ async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
     }
     let sender = if is_sent_by(request, "Prometheus") { Sender::OrderedAgent } else { Sender::Agent };
     let written = write::write(request, &keys, rows, sender).await?;
-    add(&mut tally.total, written.total);
-    tally.harmless += written.repeated;
-    if let Some(takers) = &takers {
-        takers.describe(request, sent, written.commands).await?;
+    add(&mut summary.total, written.total);
+    summary.harmless += written.repeated;
+    if let Some(labelled_counters) = &labelled_counters {
+        labelled_counters.describe(request, sent, written.commands).await?;
         // Forward last. After an error the agent repeats its request, and the external stores would get the samples twice.
-        takers.forward(&caller.actor.to_string(), now_ms, &placed).await;
+        labelled_counters.forward(&caller.actor.to_string(), now_ms, &placed).await;
     }
-    Ok(tally)
+    Ok(summary)
 }
 
 /// The counters of one type, by name.
@@ -204,7 +210,7 @@ enum NotStored {
     Invalid(&'static str),
 }
 
-/// A name with more about its object, or why series with that name are left out.
+/// The name of an object with some data about it, or why series with that name are left out.
 type Found<T> = Result<(Name, T), &'static str>;
 
 fn look_up<N, T>(handle: &Handle, names: &[N], find: impl Fn(&State, &N) -> T) -> Vec<T> {
@@ -215,15 +221,15 @@ fn look_up<N, T>(handle: &Handle, names: &[N], find: impl Fn(&State, &N) -> T) -
     found
 }
 
-/// Who sends, and the full names that nodes are known by.
-type Asker<'a> = (&'a Caller, &'a GuessedNames);
+/// What the search for the node of a series needs: the sender, and the full names that nodes are known by.
+type LookupContext<'a> = (&'a Caller, &'a GuessedNames);
 
 /// The caller's node with this name or hostname, with its cluster.
-fn own_node(state: &State, asker @ (caller, _): Asker<'_>, host: &str) -> Found<Name> {
+fn own_node(state: &State, context @ (caller, _): LookupContext<'_>, host: &str) -> Found<Name> {
     own_node_exactly(state, caller, host).or_else(|why| {
         let host = host.trim_end_matches('.').to_ascii_lowercase();
         own_node_exactly(state, caller, &host)
-            .or_else(|_| guesses::node_of(state, asker, &host).unwrap_or(Err(why)))
+            .or_else(|_| guesses::node_of(state, context, &host).unwrap_or(Err(why)))
     })
 }
 

@@ -9,8 +9,8 @@ use rscaler_model::{Counter, CounterSource, Name};
 use rscaler_series::KeyRef;
 use rscaler_series::labelled::read_set;
 
-use super::decode::{Origin, Sent, Series};
-use super::{Found, NotStored, Tally, look_up, own_node, split_port};
+use super::decode::{DecodedRequest, Origin, Series};
+use super::{Found, NotStored, WriteSummary, look_up, own_node, split_port};
 use crate::request::Request;
 use crate::routes::samples::push::INSTANCE_BYTES_MAX;
 use crate::routes::samples::write::Row;
@@ -33,9 +33,9 @@ impl Pushed {
     pub(super) fn of(
         request: &Request,
         caller: &Caller,
-        sent: &Sent,
+        sent: &DecodedRequest,
         has_others: bool,
-        tally: &mut Tally,
+        summary: &mut WriteSummary,
     ) -> Pushed {
         let handle = request.ctx.handle();
         let all = handle.read(|state| super::counters(state, |source| *source == CounterSource::Push));
@@ -58,8 +58,8 @@ impl Pushed {
                 NotStored::Unwanted(_) if has_others => {}
                 NotStored::Invalid(_) if has_others && pushed.nodes[series.origin].is_err() => {}
                 // Most metrics of an agent have no counter. That is no mistake, and must not hide one.
-                NotStored::Unwanted(why) => tally.skip(count, || describe(why)),
-                NotStored::Invalid(why) => tally.lose(count, || describe(why)),
+                NotStored::Unwanted(why) => summary.skip(count, || describe(why)),
+                NotStored::Invalid(why) => summary.lose(count, || describe(why)),
             }
         }
         pushed
@@ -72,7 +72,7 @@ impl Pushed {
     /// `labels` is a buffer that can be used again.
     fn place<'a>(
         &mut self,
-        sent: &'a Sent,
+        sent: &'a DecodedRequest,
         position: usize,
         labels: &mut Vec<(&'a str, &'a str)>,
     ) -> Result<(), NotStored> {
@@ -97,10 +97,10 @@ impl Pushed {
     /// Appends the keys and the samples of the series that are stored.
     pub(super) fn add_rows<'a>(
         &'a self,
-        sent: &Sent,
+        sent: &DecodedRequest,
         keys: &mut Vec<KeyRef<'a>>,
         rows: &mut Vec<Row>,
-        tally: &mut Tally,
+        summary: &mut WriteSummary,
     ) {
         for (position, instance) in &self.placed {
             let series = &sent.series[*position];
@@ -115,7 +115,7 @@ impl Pushed {
                     value if value.is_finite() => rows.push(row(value)),
                     // That is a stale marker, which also comes if a target can't be reached, or a quantile of nothing.
                     value if value.is_nan() => rows.push(row(UNMEASURED)),
-                    _ => tally.lose(1, || format!("`{counter}` of `{node}`: its value is infinite")),
+                    _ => summary.lose(1, || format!("`{counter}` of `{node}`: its value is infinite")),
                 }
             }
             let instance = Some(&self.instances[instance.clone()]).filter(|instance| !instance.is_empty());
@@ -145,7 +145,7 @@ pub(super) fn host([_, instance, _, node, host]: &Origin<String>) -> (&str, Opti
 
 /// Appends the labels of a series that don't name its metric or its node, such as `{job="node",port="9100"}`.
 pub(super) fn write_instance<'a>(
-    sent: &'a Sent,
+    sent: &'a DecodedRequest,
     series: &Series,
     labels: &mut Vec<(&'a str, &'a str)>,
     out: &mut String,

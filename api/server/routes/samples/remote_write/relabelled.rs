@@ -6,7 +6,7 @@ use rscaler_labels::{Labels, NAME};
 use rscaler_model::MetricFilter;
 use rscaler_series::labelled::{TARGET_LABELS, read_set, write_set};
 
-use super::decode::{Origin, Sent, fits};
+use super::decode::{DecodedRequest, Origin, fits};
 
 /// The names of the parts of an [`Origin`].
 const ORIGIN: Origin<&str> = ["cluster", "instance", "job", "node", "host"];
@@ -25,7 +25,7 @@ pub(super) struct Relabelled {
 
 impl Relabelled {
     /// `None` if the counter has no rules.
-    pub(super) fn of(filter: &MetricFilter, sent: &Sent) -> Option<Relabelled> {
+    pub(super) fn of(filter: &MetricFilter, sent: &DecodedRequest) -> Option<Relabelled> {
         filter.relabelling().rules().first()?;
         let mut splitter = Splitter::default();
         let kept: Vec<_> = sent.metrics.iter().map(|metric| filter.accepts(metric)).collect();

@@ -123,7 +123,7 @@ fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> I
     let sent = stored
         .entries_of(EntryKind::Message)
         .filter(|message| message.outcome.is_none_or(|outcome| outcome == RunState::Succeeded));
-    let told: BTreeSet<Name> = sent.filter_map(|message| Name::new(&message.text).ok()).collect();
+    let notified: BTreeSet<Name> = sent.filter_map(|message| Name::new(&message.text).ok()).collect();
     let repair = stored.entries_of(EntryKind::Repair).next_back();
     let mut selector = selector(stored);
     // A shared incident may be left with one check. Its mute must not silence the next check that fails.
@@ -160,7 +160,7 @@ fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> I
         acknowledged: stored.acknowledged.as_ref().map(Into::into),
         muted_by: report.as_ref().map(|report| holds::window_name(&report.hold)),
         hold: report.map(Into::into),
-        told: told.into_iter().collect(),
+        told: notified.into_iter().collect(),
         why_not_notified: why_not_notified(state, stored),
         repair: repair.map(|repair| repair.outcome.unwrap_or(RunState::Running).into()),
         timeline: Vec::new(),

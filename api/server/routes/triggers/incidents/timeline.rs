@@ -152,7 +152,7 @@ fn sort_key(kind: EntryKind) -> (EntryKind, u8) {
     if kind == EntryKind::Evidence { (EntryKind::Fired, 1) } else { (kind, 0) }
 }
 
-/// An incident stores the completed releases of its whole cluster. While the run is kept, it tells more.
+/// An incident stores the completed releases of its whole cluster. While the run is kept, it has more details.
 fn release_in_detail(
     state: &State,
     history: &History<'_>,

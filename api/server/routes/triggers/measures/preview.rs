@@ -87,9 +87,9 @@ async fn show(mut request: Request) -> Answer {
         Some(criterion)
     });
     let criterion = criterion.ok_or_else(|| Problem::field("/expr", "it is empty"))?;
-    let turn = request.ctx.queries().acquire(&caller.actor).await?;
+    let permit = request.ctx.queries().acquire(&caller.actor).await?;
     let found = blocking::spawn(move || {
-        let _turn = turn;
+        let _permit = permit;
         measures_of(&criterion).map_err(wrong_expression)
     });
     reply::ok(&found.await.map_err(|error| Problem::internal(&error))??)

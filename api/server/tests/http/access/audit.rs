@@ -11,7 +11,7 @@ async fn events(fixture: &Fixture, filter: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn a_change_tells_who_made_it_from_where_and_what_was_there_before() {
+async fn a_change_records_who_made_it_from_where_and_what_was_there_before() {
     let fixture = start().await;
     fixture.seed().await;
     fixture
@@ -73,7 +73,7 @@ async fn whatever_a_client_does_or_is_refused_is_in_the_trail() {
     };
     tokio::time::timeout(TIMEOUT, recorded).await.expect("the refusal is recorded");
     let last = events(&fixture, "audit=true&limit=7").await;
-    let told =
+    let summary =
         |event: &Value| format!("{} {}", event["actor"].as_str().unwrap(), event["type"].as_str().unwrap());
     let expected = [
         "token/operator run-started",
@@ -84,7 +84,7 @@ async fn whatever_a_client_does_or_is_refused_is_in_the_trail() {
         "token/admin backup-taken",
         "token/viewer refused",
     ];
-    assert_eq!(last.iter().rev().map(told).collect::<Vec<_>>(), expected);
+    assert_eq!(last.iter().rev().map(summary).collect::<Vec<_>>(), expected);
     assert_eq!(
         last[0]["message"],
         "refused: GET /api/v1/backup: this needs role admin; token/viewer has role viewer"

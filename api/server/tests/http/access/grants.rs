@@ -299,7 +299,7 @@ async fn mistakes_in_rights_name_their_field() {
 }
 
 #[tokio::test]
-async fn a_watch_tells_only_of_ones_own_cluster_and_follows_the_rights_of_a_group() {
+async fn a_watch_reports_only_the_callers_cluster_and_follows_the_rights_of_a_group() {
     let fixture = two_clusters().await;
     let client = fixture.client(&fixture.token("ada", json!({"groups": ["shop"]})).await);
     let mut watch = client.watch(&["node"], Some(fixture.handle.applied()));

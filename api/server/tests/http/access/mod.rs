@@ -72,9 +72,9 @@ async fn every_route_asks_for_its_role() {
             public.push(path.as_str());
             continue;
         };
-        let stranger = ask(&fixture, method, path, None).await;
+        let anonymous = ask(&fixture, method, path, None).await;
         assert_eq!(
-            (stranger.status, stranger.header("www-authenticate")),
+            (anonymous.status, anonymous.header("www-authenticate")),
             (401, Some("Bearer")),
             "{method} {path}"
         );

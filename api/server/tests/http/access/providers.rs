@@ -23,7 +23,7 @@ const PAGE: &str = "https://peer.example.org";
 
 /// What the provider will say about the next person.
 #[derive(Default)]
-struct Said {
+struct NextLogin {
     id_token: String,
     /// `null` if asking for it fails.
     userinfo: Value,
@@ -34,7 +34,7 @@ struct Scene {
     api: Fixture,
     issuer: String,
     key: EcdsaKeyPair,
-    said: Arc<Mutex<Said>>,
+    next_login: Arc<Mutex<NextLogin>>,
     _provider: AbortOnDropHandle<()>,
 }
 
@@ -65,16 +65,16 @@ impl Scene {
             "response_types_supported": ["code"], "subject_types_supported": ["public"], "scopes_supported": scopes,
             "id_token_signing_alg_values_supported": ["ES256"],
         });
-        let said = Arc::new(Mutex::new(Said::default()));
-        let shared = Arc::clone(&said);
+        let next_login = Arc::new(Mutex::new(NextLogin::default()));
+        let shared = Arc::clone(&next_login);
         let routes = warp::path::full().map(move |path: FullPath| {
-            let said = shared.lock();
+            let next_login = shared.lock();
             let body = match path.as_str() {
                 "/keys" => keys.clone(),
                 "/token" => {
-                    json!({"access_token": "opaque", "token_type": "Bearer", "id_token": said.id_token})
+                    json!({"access_token": "opaque", "token_type": "Bearer", "id_token": next_login.id_token})
                 }
-                "/userinfo" => said.userinfo.clone(),
+                "/userinfo" => next_login.userinfo.clone(),
                 _ => description.clone(),
             };
             let status = if body.is_null() { StatusCode::BAD_GATEWAY } else { StatusCode::OK };
@@ -86,7 +86,7 @@ impl Scene {
         let document = json!({"issuer": issuer, "client_id": CLIENT, "client_secret": "a secret"});
         let stored = api.put("/api/v1/identity-providers/corp", with(document, &fields)).await;
         assert_eq!(stored.status, 201, "{}", stored.text());
-        Scene { api, issuer, key, said, _provider: provider }
+        Scene { api, issuer, key, next_login, _provider: provider }
     }
 
     /// Logs in as a browser does. Returns the response that begins the session.
@@ -103,7 +103,7 @@ impl Scene {
         let signed = parts.map(|part| URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
         let signature = self.key.sign(&SystemRandom::new(), signed.as_bytes()).unwrap();
         let id_token = format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature));
-        *self.said.lock() = Said { id_token, userinfo: userinfo.clone() };
+        *self.next_login.lock() = NextLogin { id_token, userinfo: userinfo.clone() };
         let cookie = begun.header("set-cookie").unwrap().split(';').next().unwrap();
         let body = json!({"provider": {"code": "a code", "state": asked("state")}});
         Answer::read(post("session").header("cookie", cookie).json(&body).send().await.unwrap()).await
@@ -209,7 +209,7 @@ async fn google_has_a_domain_instead_of_groups() {
 }
 
 #[tokio::test]
-async fn keycloak_keeps_roles_out_of_the_id_token_until_it_is_told() {
+async fn keycloak_keeps_roles_out_of_the_id_token_by_default() {
     let plain = json!({"sub": "f3b1", "typ": "ID", "azp": CLIENT, "acr": "1", "preferred_username": "ada",
         "email": "ada@example.org", "email_verified": true});
     let fields = json!({"groups_claim": "realm_access.roles", "groups": {"operator": "ops"}});

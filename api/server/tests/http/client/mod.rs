@@ -52,14 +52,14 @@ async fn a_peer_that_stands_still_is_left_long_before_its_answer_is_overdue() {
 #[tokio::test]
 async fn a_request_is_repeated_if_a_peer_drops_it_after_a_long_stall() {
     let fixture = start().await;
-    let patience = Duration::from_millis(300);
+    let timeout = Duration::from_millis(300);
     let door = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = fixture.url().replace(&fixture.address.to_string(), &door.local_addr().unwrap().to_string());
-    let client = Client::builder().endpoint(url).token(ADMIN).patience(patience).build().unwrap();
+    let client = Client::builder().endpoint(url).token(ADMIN).patience(timeout).build().unwrap();
     let peer = async {
         let waiting = door.accept().await.unwrap();
         // The stall itself.
-        tokio::time::sleep(patience * 2).await;
+        tokio::time::sleep(timeout * 2).await;
         drop(waiting);
         let (mut near, _) = door.accept().await.unwrap();
         let mut far = tokio::net::TcpStream::connect(fixture.address).await.unwrap();
@@ -102,7 +102,7 @@ async fn what_a_peer_did_before_it_went_is_not_done_again_by_the_next() {
 }
 
 #[tokio::test]
-async fn nobody_to_ask_is_told_with_all_that_were_tried() {
+async fn if_no_peer_answers_the_error_lists_all_that_were_tried() {
     let one = nobody().await;
     let two = nobody().await;
     let client =
@@ -115,7 +115,7 @@ async fn nobody_to_ask_is_told_with_all_that_were_tried() {
 }
 
 #[tokio::test]
-async fn somebody_else_at_the_address_is_told() {
+async fn another_program_at_the_address_is_reported() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(async move {

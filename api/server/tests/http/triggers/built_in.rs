@@ -74,8 +74,8 @@ fn each_built_in_trigger_has_a_cause() {
 #[tokio::test]
 async fn none_fires_without_a_cause() {
     let fixture = fleet().await;
-    let told = first_messages(&fixture).await;
-    assert!(told.is_empty(), "{told:?}");
+    let notifications = first_messages(&fixture).await;
+    assert!(notifications.is_empty(), "{notifications:?}");
 }
 
 #[tokio::test]
@@ -261,8 +261,8 @@ async fn fleet_at(level: u16) -> Fixture {
 }
 
 async fn assert_fires(fixture: &Fixture, trigger: &str, text: &str) {
-    let told = first_messages(fixture).await;
-    let [message] = &told[..] else { panic!("one cause sends one message: {told:?}") };
+    let notifications = first_messages(fixture).await;
+    let [message] = &notifications[..] else { panic!("one cause sends one message: {notifications:?}") };
     assert!(message.starts_with(trigger) && message.contains(text), "{message}");
 }
 
@@ -305,9 +305,9 @@ async fn first_messages(fixture: &Fixture) -> Vec<String> {
     for _ in 0..WAIT_MAX.as_secs() / ROUND.as_secs() {
         rounds.tick().await;
         InMemoryEngine::advance(&fixture.handle, ROUND).await.unwrap();
-        let told = fixture.handle.read(messages);
-        if !told.is_empty() {
-            return told;
+        let notifications = fixture.handle.read(messages);
+        if !notifications.is_empty() {
+            return notifications;
         }
     }
     Vec::new()

@@ -222,7 +222,7 @@ async fn a_moved_host_has_the_edits_of_each_cluster_from_its_time_there() {
 }
 
 #[tokio::test]
-async fn a_command_or_repair_that_could_not_start_is_not_said_to_have_run() {
+async fn a_command_or_repair_that_could_not_start_is_not_shown_as_run() {
     let fixture = fleet().await;
     let unreachable = TaskFailure::Unreachable(vec!["web01".parse().unwrap()]);
     let request = json!({"nodes": ["web01"], "command": "uptime"});
@@ -253,7 +253,7 @@ async fn a_command_or_repair_that_could_not_start_is_not_said_to_have_run() {
 }
 
 #[tokio::test]
-async fn a_reboot_whose_login_has_failed_is_not_said_to_have_run() {
+async fn a_reboot_whose_login_has_failed_is_not_shown_as_run() {
     let fixture = fleet().await;
     fixture.apply("{kind: job, name: restart, cluster: db, steps: [{reboot: true}]}").await;
     for failure in [TaskFailure::Unreachable(vec!["db01".parse().unwrap()]), TaskFailure::Other] {

@@ -234,7 +234,7 @@ async fn check_filters(fixture: Fixture) {
 }
 
 #[tokio::test]
-async fn facts_tell_a_viewer_nothing_new_about_the_hosts_of_others() {
+async fn facts_show_a_viewer_nothing_new_about_the_hosts_of_others() {
     check_redaction(firing().await).await;
     check_redaction(firing_before_the_upgrade().await).await;
 }
