@@ -59,17 +59,17 @@ pub fn refreshed(state: &State, earlier: &Caller) -> Result<Caller, Problem> {
 pub fn caller(state: &State, name: &Name) -> Option<Caller> {
     let labels = &state.object(Kind::Token, name)?.meta.labels;
     let token = state.valid_token(name)?;
-    let found = |actor, rights: &Rights, login| {
+    let new_caller = |actor, rights: &Rights, login| {
         let grants = rights.grants(|group| rights_of_group(state, group)).cloned().collect();
         Caller { actor, grants, token: name.clone(), expires: token.expires, login, hash: token.hash }
     };
     let mark = labels.get(PASSWORD_LABEL);
     if let Some(base) = labels.get(SESSION_LABEL) {
         let (base_name, base) = unchanged_token(state, base, mark?)?;
-        return Some(found(Actor::Token(base_name), &base.rights, true));
+        return Some(new_caller(Actor::Token(base_name), &base.rights, true));
     }
     let Some(login) = labels.get(LOGIN_LABEL) else {
-        return Some(found(Actor::Token(name.clone()), &token.rights, false));
+        return Some(new_caller(Actor::Token(name.clone()), &token.rights, false));
     };
     if let Some(begun) = labels.get(BEGUN_LABEL) {
         let (name, mark) = begun.split_once('/')?;
@@ -79,11 +79,11 @@ pub fn caller(state: &State, name: &Name) -> Option<Caller> {
         let is_same = mark == Some(&provider_mark(state.object(Kind::IdentityProvider, provider)?));
         let rights = Rights { groups: groups.clone(), ..Rights::default() };
         return is_same
-            .then(|| found(Actor::Federated(provider.clone(), user.as_str().into()), &rights, true));
+            .then(|| new_caller(Actor::Federated(provider.clone(), user.as_str().into()), &rights, true));
     }
     let user_name = Name::new(login).ok()?;
     let user: &User = state.spec(Kind::User, &user_name)?.get()?;
-    (mark == Some(&password_mark(user))).then(|| found(Actor::User(user_name), &user.rights, true))
+    (mark == Some(&password_mark(user))).then(|| new_caller(Actor::User(user_name), &user.rights, true))
 }
 
 pub(super) fn rights_of_group<'a>(state: &'a State, name: &Name) -> Option<&'a Rights> {

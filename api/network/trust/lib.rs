@@ -7,7 +7,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 
@@ -139,8 +139,8 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<ServerCertVerified, rustls::Error> {
         match &self.policy {
             Policy::System(inner) => {
-                let made = || rustls_platform_verifier::Verifier::new(Arc::clone(&self.provider));
-                let inner = inner.get_or_init(made).as_ref().map_err(Clone::clone)?;
+                let create = || rustls_platform_verifier::Verifier::new(Arc::clone(&self.provider));
+                let inner = inner.get_or_init(create).as_ref().map_err(Clone::clone)?;
                 inner.verify_server_cert(end_entity, intermediates, name, ocsp, now)
             }
             Policy::Authority { inner, listed, names } => {
@@ -196,10 +196,11 @@ impl ServerCertVerifier for Verifier {
 
 /// Whether two certificates are for one key. The handshake proves that the peer has the key of the first.
 fn has_same_key(first: &CertificateDer<'_>, second: &CertificateDer<'_>) -> bool {
-    let key = |der: &CertificateDer<'_>| {
-        ParsedCertificate::try_from(der).ok().map(|parsed| parsed.subject_public_key_info())
-    };
-    key(first).is_some_and(|first| Some(first) == key(second))
+    public_key(first).is_some_and(|key| Some(key) == public_key(second))
+}
+
+fn public_key(certificate: &CertificateDer<'_>) -> Option<SubjectPublicKeyInfoDer<'static>> {
+    ParsedCertificate::try_from(certificate).ok().map(|parsed| parsed.subject_public_key_info())
 }
 
 fn is_out_of_date(why: &CertificateError) -> bool {

@@ -1,5 +1,6 @@
 //! Builds responses.
 
+use rscaler_model::Name;
 use serde::Serialize;
 use warp::http::{HeaderValue, StatusCode, header};
 use warp::reply::{Reply, Response};
@@ -74,6 +75,12 @@ pub(crate) fn warning(mut response: Response, texts: &[String]) -> Response {
         response.headers_mut().append(header::WARNING, value);
     }
     response
+}
+
+/// Lists at most `named_max` names for a sentence, and counts the others: `a, b and 3 more`.
+pub(crate) fn name_list(names: &[Name], named_max: usize) -> String {
+    let named = Vec::from_iter(names.iter().take(named_max).map(Name::as_str));
+    named.join(", ") + &and_more(names.len().saturating_sub(named_max))
 }
 
 /// The end of a list in a sentence that leaves out so many items.

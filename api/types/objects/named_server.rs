@@ -62,7 +62,8 @@ impl NamedServer {
             }
         };
         let server = server.map(|server| NamedServer::listed_name(pack.as_str(), &server));
-        let (ca, timeout) = (ca.map(Into::into), timeout.map(|span| span.0));
+        let ca = ca.map(Into::into);
+        let timeout = timeout.map(|span| span.0);
         Ok(rscaler_model::NamedServer {
             pack,
             server,

@@ -167,30 +167,32 @@ async fn content(request: Request) -> Answer {
 fn one_file(pieces: &Pieces, path: &str) -> Result<Vec<u8>, Problem> {
     let mut found = Err(Problem::not_found("file in this project at", path));
     let wanted = Path::new(path).strip_prefix(".").unwrap_or(Path::new(path));
-    let visit = |entry: &Entry, from: &mut dyn Read| -> io::Result<()> {
-        match &entry.kind {
-            // A name that is no UTF-8 is asked for as it is listed.
-            _ if Path::new(&*entry.path.to_string_lossy()) != wanted => {}
-            EntryKind::File(bytes) if *bytes <= File::BYTES_MAX as u64 => {
-                let mut content = Vec::new();
-                from.read_to_end(&mut content)?;
-                found = Ok(content);
-            }
-            EntryKind::File(_) => {
-                found = Err(Problem::too_large("this file has more than 8 MiB: get the whole project"))
-            }
-            EntryKind::Link(target) => {
-                found = Err(Problem::conflict(format!(
-                    "`{path}` is a link to `{}`: ask for that",
-                    target.display()
-                )))
-            }
-            EntryKind::Directory => found = Err(Problem::conflict(format!("`{path}` is a directory"))),
+    rscaler_archive::read(pieces, |entry: &Entry, from: &mut dyn Read| -> io::Result<()> {
+        // A name that is not UTF-8 is requested in the form in which it is listed.
+        if Path::new(&*entry.path.to_string_lossy()) == wanted {
+            found = content_of(entry, from, path)?;
         }
         Ok(())
-    };
-    rscaler_archive::read(pieces, visit).map_err(|error| Problem::internal(&error))?;
+    })
+    .map_err(|error| Problem::internal(&error))?;
     found
+}
+
+/// Reads an entry of an archive. The inner error says why the entry can't be downloaded as a file.
+fn content_of(entry: &Entry, from: &mut dyn Read, path: &str) -> io::Result<Result<Vec<u8>, Problem>> {
+    let refusal = match &entry.kind {
+        EntryKind::File(bytes) if *bytes <= File::BYTES_MAX as u64 => {
+            let mut content = Vec::new();
+            from.read_to_end(&mut content)?;
+            return Ok(Ok(content));
+        }
+        EntryKind::File(_) => Problem::too_large("this file has more than 8 MiB: get the whole project"),
+        EntryKind::Link(target) => {
+            Problem::conflict(format!("`{path}` is a link to `{}`: ask for that", target.display()))
+        }
+        EntryKind::Directory => Problem::conflict(format!("`{path}` is a directory")),
+    };
+    Ok(Err(refusal))
 }
 
 async fn tasks(request: Request) -> Answer {

@@ -108,15 +108,15 @@ fn place(
     counter: &rscaler_model::Counter,
     asked: &TryCounter,
 ) -> Result<(Name, Option<Name>), Problem> {
-    let is_meant = |cluster: &Name| {
+    let is_candidate = |cluster: &Name| {
         counter.covers(cluster) && asked.cluster.as_ref().is_none_or(|wanted| wanted == cluster)
     };
     let mut clusters =
-        state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster).filter(|cluster| is_meant(cluster));
+        state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster).filter(|cluster| is_candidate(cluster));
     if let Some(cluster) = asked
         .cluster
         .as_ref()
-        .filter(|cluster| !is_meant(cluster) || state.object(Kind::Cluster, cluster).is_none())
+        .filter(|cluster| !is_candidate(cluster) || state.object(Kind::Cluster, cluster).is_none())
     {
         return Err(Problem::field("/cluster", format!("counter `{name}` covers no cluster `{cluster}`")));
     }
@@ -135,7 +135,8 @@ fn place(
         return Ok((cluster.clone(), None));
     }
     let readable = |node: &Name| {
-        let found = state.node(node).filter(|host| is_meant(&host.cluster) && counter.is_read_on(host))?;
+        let found =
+            state.node(node).filter(|host| is_candidate(&host.cluster) && counter.is_read_on(host))?;
         Some((found.cluster.clone(), Some(node.clone())))
     };
     let needs = if reads_jvms(counter) { "a JVM" } else { "an ssh_profile" };

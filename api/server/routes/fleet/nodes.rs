@@ -14,6 +14,7 @@ use crate::routes::ask::ask;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
+use crate::routes::samples::is_in_cluster;
 use rscaler_access::Access;
 use rscaler_types::Problem;
 use rscaler_types::{Check, FieldError, HostKeys, List, PluginAlert, Subject, Time};
@@ -219,6 +220,29 @@ fn last_answered_at(state: &State, id: SeriesId) -> Option<Timestamp> {
 
 type Row = (Name, Name, Arc<CheckStatus>);
 
+/// The filters of a search for checks that need the state.
+struct CheckFilter {
+    counter: Option<Name>,
+    cluster: Option<Name>,
+    only_failing: bool,
+}
+
+impl CheckFilter {
+    fn passes(&self, state: &State, node: &Name, counter: &Name, status: &CheckStatus) -> bool {
+        if self.counter.as_ref().is_some_and(|wanted| wanted != counter) {
+            return false;
+        }
+        if self.only_failing && !is_failing(state, counter, status) {
+            return false;
+        }
+        state.is_measured(node, counter) && is_in_cluster(state, node, self.cluster.as_ref())
+    }
+}
+
+fn is_failing(state: &State, counter: &Name, status: &CheckStatus) -> bool {
+    status.has_failed(state.clock().wall) || PluginAlert::of(state.counter(counter), status).is_some()
+}
+
 async fn search(request: Request) -> Answer {
     let mut query = request.query()?;
     let limit = query.limit()?;
@@ -235,17 +259,7 @@ async fn search(request: Request) -> Answer {
     })?;
     let after = after.as_deref().map(parse_check_cursor).transpose()?;
     let caller = request.caller()?;
-    let is_wanted = |state: &State, node: &Name, of: &Name, status: &CheckStatus| {
-        counter.as_ref().is_none_or(|wanted| of == wanted)
-            && (!failing
-                || status.has_failed(state.clock().wall)
-                || PluginAlert::of(state.counter(of), status).is_some())
-            && state.is_measured(node, of)
-            && cluster
-                .as_ref()
-                .is_none_or(|wanted| state.node(node).is_some_and(|node| node.cluster == *wanted))
-            && caller.sees_node(state, node)
-    };
+    let filter = CheckFilter { counter, cluster, only_failing: failing };
     // The rows are shared, so collecting them is cheap. Their text is searched later, without holding the lock of the
     // state. While they are collected, the lock is released now and then, because log entries cannot be applied while
     // it is held.
@@ -263,7 +277,7 @@ async fn search(request: Request) -> Answer {
                 if scanned == SCANNED_AT_ONCE || rows.len() > SEARCHED_MAX {
                     return last.cloned();
                 }
-                if is_wanted(state, &key.0, &key.1, status) {
+                if filter.passes(state, &key.0, &key.1, status) && caller.sees_node(state, &key.0) {
                     rows.push((key.0.clone(), key.1.clone(), Arc::clone(status)));
                 }
                 last = Some(key);

@@ -7,9 +7,9 @@ use rscaler_model::{HostState, Name, Run, RunState, SourceKind, TaskFailure, Tas
 use rscaler_state::{State, release_reuse, task_facts};
 use rscaler_types::AutomaticRollback;
 
-use crate::routes::reply::and_more;
+use crate::routes::reply::name_list;
 
-/// The most hosts that an outcome names in a row.
+/// The most hosts that an outcome names in one list.
 const NAMED_MAX: usize = 5;
 
 /// The outcome of a run, if it says more than the run's state.
@@ -57,14 +57,14 @@ fn of_release(state: &State, run: &Run) -> Option<String> {
     let rollbacks = rollbacks_of(state, run);
     let Some(last) = rollbacks.last() else {
         return (!run.unconfirmed.is_empty())
-            .then(|| format!("failed, and not rolled back on {}", in_a_row(&run.unconfirmed)));
+            .then(|| format!("failed, and not rolled back on {}", host_list(&run.unconfirmed)));
     };
     let failed = failed_hosts(state, last);
     let mut outcome = match last.state {
         RunState::Running => return Some("failed, rolling back".to_string()),
         // Within `max_failures`, the other hosts keep the release.
         RunState::Succeeded if run.rollout.as_ref().is_some_and(|rollout| rollout.stop.is_none()) => {
-            format!("failed, rolled back on {}", in_a_row(&Vec::from_iter(chosen_hosts(rollbacks[0]))))
+            format!("failed, rolled back on {}", host_list(&Vec::from_iter(chosen_hosts(rollbacks[0]))))
         }
         RunState::Succeeded => "failed, rolled back".to_string(),
         RunState::Failed => format!("failed, and the rollback failed{}", on(&failed)),
@@ -119,7 +119,7 @@ fn unconfirmed_text(state: &State, rollback: &Run, left_out: &[Name], failed: &[
     for (words, hosts) in [("the version is unconfirmed on", unconfirmed), ("not rolled back on", unreached)]
     {
         if !hosts.is_empty() {
-            text += &format!("; {words} {}", in_a_row(&hosts));
+            text += &format!("; {words} {}", host_list(&hosts));
         }
     }
     text
@@ -135,10 +135,9 @@ fn has_reached(rollback: &Run, begun: &BTreeSet<Option<&Name>>, host: &Name) -> 
 }
 
 fn on(hosts: &[Name]) -> String {
-    if hosts.is_empty() { String::new() } else { format!(" on {}", in_a_row(hosts)) }
+    if hosts.is_empty() { String::new() } else { format!(" on {}", host_list(hosts)) }
 }
 
-pub(super) fn in_a_row(hosts: &[Name]) -> String {
-    let named = Vec::from_iter(hosts.iter().take(NAMED_MAX).map(Name::as_str));
-    named.join(", ") + &and_more(hosts.len().saturating_sub(NAMED_MAX))
+pub(super) fn host_list(hosts: &[Name]) -> String {
+    name_list(hosts, NAMED_MAX)
 }

@@ -76,12 +76,8 @@ fn place_text(run: &Run, step: &RunStep) -> String {
 }
 
 fn hosts_text(hosts: &[Name]) -> String {
-    let named = Vec::from_iter(hosts.iter().take(NAMED_MAX).map(Name::as_str)).join(", ");
-    match hosts.len() {
-        1 => named,
-        count if count <= NAMED_MAX => format!("{count} hosts: {named}"),
-        count => format!("{count} hosts: {named} and {} more", count - NAMED_MAX),
-    }
+    let list = reply::name_list(hosts, NAMED_MAX);
+    if hosts.len() == 1 { list } else { format!("{} hosts: {list}", hosts.len()) }
 }
 
 fn condition_text(when: When) -> &'static str {

@@ -143,16 +143,14 @@ async fn list(request: Request) -> Answer {
             (None, Some(cluster)) => state.nodes_of(cluster).cloned().collect(),
             (None, None) => state.objects_of(Kind::Node).map(|(name, _)| name.clone()).collect(),
         };
-        let in_cluster = |name: &Name| {
-            cluster
-                .as_ref()
-                .is_none_or(|cluster| state.node(name).is_some_and(|node| node.cluster == *cluster))
-        };
         let store = state.series();
         let mut found = Vec::new();
         let mut last: Option<(Name, u32)> = None;
         let mut scanned = 0;
-        for name in nodes.iter().filter(|name| in_cluster(name) && caller.sees_node(state, name)) {
+        for name in &nodes {
+            if !is_in_cluster(state, name, cluster.as_ref()) || !caller.sees_node(state, name) {
+                continue;
+            }
             if after.as_ref().is_some_and(|SeriesCursor(node, _)| name < node) {
                 continue;
             }
@@ -178,6 +176,11 @@ async fn list(request: Request) -> Answer {
         (found, None)
     });
     reply::ok(&List { items, next })
+}
+
+/// Whether a node passes the filter `cluster`. Without that filter, every node passes.
+pub(super) fn is_in_cluster(state: &State, node: &Name, cluster: Option<&Name>) -> bool {
+    cluster.is_none_or(|cluster| state.node(node).is_some_and(|node| node.cluster == *cluster))
 }
 
 fn info(state: &State, key: &SeriesKey, id: SeriesId) -> SeriesInfo {

@@ -66,6 +66,10 @@ pub(crate) fn of_each_trigger<T>(request: &Request, read_alerts: impl Fn(&State,
         .collect()
 }
 
+fn matches_selector(state: &State, active: &ActiveAlert, selector: Option<&LabelSelector>) -> bool {
+    selector.is_none_or(|selector| selector.matches(&state.matched_labels(&active.alert)))
+}
+
 /// Only the alerts of the page are put together. The cursor is the number of alerts before it, whether they were shown or not.
 async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
@@ -86,13 +90,10 @@ async fn list(request: Request) -> Answer {
         let scanned = handle.read(|state| {
             let listed = state.listed_alerts(&triggers, &is_wanted, part.clone());
             for (position, (trigger, subject)) in part.clone().zip(&listed) {
-                let is_chosen = |active: &ActiveAlert| {
+                let found = state.active_alert(trigger, subject).filter(|active| {
                     caller.has_for_alert(state, VIEW, trigger, &active.alert)
-                        && selector
-                            .iter()
-                            .all(|selector| selector.matches(&state.matched_labels(&active.alert)))
-                };
-                let found = state.active_alert(trigger, subject).filter(is_chosen);
+                        && matches_selector(state, active, selector.as_ref())
+                });
                 items.extend(
                     show(state, trigger, found.as_slice()).into_iter().map(|alert| (position, alert)),
                 );

@@ -11,7 +11,7 @@ use rscaler_types::{Problem, RollbackRequest};
 use super::{ReleaseStart, current_cluster, history_for, numbered};
 use crate::request::Request;
 use crate::routes::resources::job_warnings::failing_balancer;
-use crate::routes::runs::outcomes::in_a_row;
+use crate::routes::runs::outcomes::host_list;
 
 pub(super) async fn read(request: &mut Request) -> Result<ReleaseStart, Problem> {
     let cluster = current_cluster(request).await?;
@@ -39,7 +39,7 @@ pub(super) fn warnings(state: &State, cluster: &Name, entry: &HistoryEntry) -> V
     for (step, hosts) in release_reuse::guessed_skips(state, cluster, entry) {
         warnings.push(format!(
             "`{step}` is not repeated, so the version on {} will be unconfirmed: give the step `on_rollback: repeat` or `on_rollback: skip`",
-            in_a_row(&hosts)
+            host_list(&hosts)
         ));
     }
     warnings.extend(failing_balancer(state, cluster));

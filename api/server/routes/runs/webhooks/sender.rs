@@ -27,17 +27,18 @@ pub(super) fn knows(secret: &str, headers: &HeaderMap, body: &[u8], now: Timesta
     bearer.extend(headers.get(AUTHORIZATION).map(|value| (AUTHORIZATION, value.clone())));
     auth::accept_basic(&mut bearer);
     let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
-    // Comparing MACs takes the same time wherever the texts differ.
-    let is_secret = |text: &str| {
-        hmac::verify(&key, text.as_bytes(), hmac::sign(&key, secret.as_bytes()).as_ref()).is_ok()
-    };
     let of_github = header(headers, "x-hub-signature-256")
         .and_then(|signature| hex::decode(signature.strip_prefix("sha256=")?).ok());
     !secret.is_empty()
-        && (auth::token_text(&bearer).is_some_and(is_secret)
-            || header(headers, "x-gitlab-token").is_some_and(is_secret)
+        && (auth::token_text(&bearer).is_some_and(|text| is_secret(&key, secret, text))
+            || header(headers, "x-gitlab-token").is_some_and(|text| is_secret(&key, secret, text))
             || of_github.is_some_and(|signature| hmac::verify(&key, body, &signature).is_ok())
             || has_standard_signature(secret, headers, body, now) == Some(true))
+}
+
+/// Compares the MACs of both texts instead of the texts, so that the time does not reveal where they differ.
+fn is_secret(key: &hmac::Key, secret: &str, text: &str) -> bool {
+    hmac::verify(key, text.as_bytes(), hmac::sign(key, secret.as_bytes()).as_ref()).is_ok()
 }
 
 /// Standard Webhooks, as GitLab's signing tokens and our own actions of type `webhook` use them.

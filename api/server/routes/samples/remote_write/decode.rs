@@ -12,8 +12,38 @@ use rscaler_series::labelled::{SET_BYTES_MAX, TARGET_BYTES_MAX, write_set};
 use super::wire::{self, Label, Rest, Sample, Utf8};
 use rscaler_types::Problem;
 
-/// The labels that tell where a series comes from: `cluster`, `instance`, `job`, `node` and `host`.
-pub(super) type Origin<T> = [T; 5];
+/// The values of the labels that show where a series comes from. A label that was not sent is empty.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Origin<T> {
+    pub(super) cluster: T,
+    pub(super) instance: T,
+    pub(super) job: T,
+    pub(super) node: T,
+    pub(super) host: T,
+}
+
+impl<T> Origin<T> {
+    pub(super) fn map<U>(self, convert: impl FnMut(T) -> U) -> Origin<U> {
+        let [cluster, instance, job, node, host] = self.into_array().map(convert);
+        Origin { cluster, instance, job, node, host }
+    }
+
+    pub(super) fn into_array(self) -> [T; 5] {
+        [self.cluster, self.instance, self.job, self.node, self.host]
+    }
+}
+
+impl Origin<String> {
+    pub(super) fn as_strs(&self) -> Origin<&str> {
+        Origin {
+            cluster: &self.cluster,
+            instance: &self.instance,
+            job: &self.job,
+            node: &self.node,
+            host: &self.host,
+        }
+    }
+}
 
 /// A decoded remote-write request.
 #[derive(Debug)]
@@ -28,7 +58,7 @@ pub(super) struct DecodedRequest {
     pub(super) malformed: BTreeMap<usize, (u32, String)>,
 }
 
-/// Its numbers are indexes into the lists of [`DecodedRequest`].
+/// One series of a request. Its fields are indexes into the lists of [`DecodedRequest`].
 #[derive(Debug)]
 pub(super) struct Series {
     pub(super) metric: usize,
@@ -53,7 +83,8 @@ enum Malformed<'a> {
 }
 
 impl DecodedRequest {
-    /// The metric and all labels but those of the origin, as `rscaler_series::labelled` writes them. It has `host`, though.
+    /// Returns the metric and the labels of a series, as `rscaler_series::labelled` writes them. Of the labels of the origin, only
+    /// `host` is included.
     pub(super) fn set(&self, series: &Series) -> &str {
         &self.sets[series.set.clone()]
     }
@@ -64,11 +95,9 @@ impl DecodedRequest {
 
     /// About how much memory the request takes until its samples are stored.
     pub(super) fn bytes(&self) -> usize {
-        let texts = self
-            .origins
-            .iter()
-            .flatten()
-            .chain(&self.metrics)
+        let of_origins = self.origins.iter().flat_map(|origin| origin.as_strs().into_array());
+        let texts = of_origins
+            .chain(self.metrics.iter().map(String::as_str))
             .map(|text| size_of::<String>() + 2 * text.len());
         texts.sum::<usize>() + 2 * self.sets.len() + self.series.len() * 192 + self.rest.samples.len() * 64
     }
@@ -124,7 +153,7 @@ fn metric_name<'a>(labels: &[Label<'a>]) -> &'a [u8] {
 /// Whether a series can have this label set and this origin.
 pub(super) fn fits(set: &str, origin: &Origin<&str>) -> bool {
     set.len() <= SET_BYTES_MAX
-        && origin.iter().map(|value| value.len() + 12).sum::<usize>() <= TARGET_BYTES_MAX
+        && origin.into_array().iter().map(|value| value.len() + 12).sum::<usize>() <= TARGET_BYTES_MAX
 }
 
 /// Returns the metric and the origin of a series, and puts the labels of its label set into `others`.
@@ -136,7 +165,7 @@ fn split<'a>(
     // `""` points to no memory, and with AVX-512 comparing it takes a hundred times as long as comparing a short text.
     let absent = &NAME[..0];
     let mut metric = absent;
-    let mut origin = [absent; 5];
+    let mut origin = Origin { cluster: absent, instance: absent, job: absent, node: absent, host: absent };
     let mut is_sorted = true;
     others.clear();
     for (position, (name, value)) in labels.iter().enumerate() {
@@ -150,15 +179,14 @@ fn split<'a>(
         {
             return Err(Malformed::InvalidLabelName { metric });
         }
-        let [cluster, instance, job, node, host] = &mut origin;
         match name {
             NAME => metric = value,
-            "cluster" => *cluster = value,
-            "instance" => *instance = value,
-            "job" => *job = value,
-            "node" => *node = value,
+            "cluster" => origin.cluster = value,
+            "instance" => origin.instance = value,
+            "job" => origin.job = value,
+            "node" => origin.node = value,
             "host" => {
-                *host = value;
+                origin.host = value;
                 others.push((name, value));
             }
             _ => others.push((name, value)),

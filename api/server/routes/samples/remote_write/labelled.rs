@@ -46,7 +46,7 @@ fn resolve_target(
     context @ (caller, _): LookupContext<'_>,
     origin: &Origin<String>,
 ) -> Result<ResolvedTarget, &'static str> {
-    let [cluster, instance, job, node, host] = origin.each_ref().map(String::as_str);
+    let Origin { cluster, instance, job, node, host } = origin.as_strs();
     let address = split_port(instance).0;
     let mut found = Err("it has none of the labels `node`, `instance` and `host`");
     for host in [node, address, host].into_iter().filter(|host| !host.is_empty()) {
@@ -153,25 +153,27 @@ impl RemoteWriteCounters {
         if counters.is_empty() {
             return None;
         }
-        let targets = |origins: &[Origin<String>]| {
-            look_up(handle, origins, |state, origin| {
-                resolve_target(state, (caller, request.ctx.guessed_names()), origin)
-            })
+        let context = (caller, request.ctx.guessed_names());
+        let resolve_all = |origins: &[Origin<String>]| {
+            look_up(handle, origins, |state, origin| resolve_target(state, context, origin))
         };
-        let relabel = |(_, counter): &(Name, Arc<Counter>)| {
-            let relabelled = Relabelled::of(counter.filter()?, sent)?;
-            let targets = targets(&relabelled.origins);
-            Some((relabelled, targets))
-        };
+        let mut relabelled = Vec::with_capacity(counters.len());
+        for (_, counter) in &counters {
+            let result = counter.filter().and_then(|filter| Relabelled::of(filter, sent));
+            relabelled.push(result.map(|result| {
+                let targets = resolve_all(&result.origins);
+                (result, targets)
+            }));
+        }
         Some(RemoteWriteCounters {
-            relabelled: counters.iter().map(relabel).collect(),
+            relabelled,
             routes: counters.iter().map(|(counter, _)| request.ctx.forwarder()?.route(counter)).collect(),
             counters_by_metric: sent
                 .metrics
                 .iter()
                 .map(|metric| counters_keeping(&counters, metric))
                 .collect(),
-            targets: targets(&sent.origins),
+            targets: resolve_all(&sent.origins),
             counters,
         })
     }
@@ -195,7 +197,8 @@ impl RemoteWriteCounters {
                 summary.skip(count, || format!("`{metric:.80}`: `keep` or `drop` leaves it out"));
                 continue;
             }
-            let describe = |why| format!("`{metric:.80}` of `{:.80}`: {why}", sent.origins[series.origin][1]);
+            let describe =
+                |why| format!("`{metric:.80}` of `{:.80}`: {why}", sent.origins[series.origin].instance);
             match self.place_one(sent, position, summary) {
                 Ok(place) => {
                     if !place.is_kept {
@@ -304,7 +307,7 @@ impl RemoteWriteCounters {
     fn names_host(&self, sent: &DecodedRequest, position: usize, resolved: &ResolvedTarget) -> bool {
         let series = &sent.series[position];
         // Not the job: many hosts share one, so a host that is named after it would get the series of them all.
-        let [_, instance, _, node, host] = &sent.origins[series.origin];
+        let Origin { instance, node, host, .. } = &sent.origins[series.origin];
         [instance, node, host].iter().any(|value| resolved.is_named_in(value))
             || read_set(sent.set(series)).1.iter().any(|(_, value)| resolved.is_named_in(value))
     }

@@ -139,7 +139,8 @@ pub(super) fn counter_name(metric: &str) -> String {
 }
 
 /// The name or hostname of the node, and the port if that comes with it. Telegraf and Vector name the machine in `host`.
-pub(super) fn host([_, instance, _, node, host]: &Origin<String>) -> (&str, Option<&str>) {
+pub(super) fn host(origin: &Origin<String>) -> (&str, Option<&str>) {
+    let Origin { instance, node, host, .. } = origin;
     if node.is_empty() { split_port(if instance.is_empty() { host } else { instance }) } else { (node, None) }
 }
 
@@ -150,7 +151,8 @@ pub(super) fn write_instance<'a>(
     labels: &mut Vec<(&'a str, &'a str)>,
     out: &mut String,
 ) {
-    let origin @ [cluster, instance, job, node, _] = &sent.origins[series.origin];
+    let origin = &sent.origins[series.origin];
+    let Origin { cluster, instance, job, node, .. } = origin;
     let others = read_set(sent.set(series)).1;
     let is_named_by_host = node.is_empty() && instance.is_empty();
     labels.clear();

@@ -9,7 +9,8 @@ use rscaler_series::labelled::{TARGET_LABELS, read_set, write_set};
 use super::decode::{DecodedRequest, Origin, fits};
 
 /// The names of the parts of an [`Origin`].
-const ORIGIN: Origin<&str> = ["cluster", "instance", "job", "node", "host"];
+const ORIGIN: Origin<&str> =
+    Origin { cluster: "cluster", instance: "instance", job: "job", node: "node", host: "host" };
 /// The most bytes in the new label sets of a request. Rules may make them much longer than they were sent.
 const BYTES_MAX: usize = 64 << 20;
 
@@ -31,7 +32,8 @@ impl Relabelled {
         let kept: Vec<_> = sent.metrics.iter().map(|metric| filter.accepts(metric)).collect();
         let series = sent.series.iter().map(|series| {
             let (metric, others) = kept[series.metric].then(|| read_set(sent.set(series)))?;
-            let origin = ORIGIN.into_iter().zip(sent.origins[series.origin].iter().map(String::as_str));
+            let values = sent.origins[series.origin].as_strs().into_array();
+            let origin = ORIGIN.into_array().into_iter().zip(values);
             filter
                 .relabelling()
                 .apply(Labels::new(others.iter().chain(origin).chain([(NAME, metric)])))
