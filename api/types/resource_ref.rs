@@ -26,7 +26,7 @@ impl fmt::Display for ResourceRef {
 }
 
 impl ResourceRef {
-    /// `None` for events of the control plane itself.
+    /// Returns the resource that an event is about, or `None` for an event of the control plane itself.
     pub fn of_event(event: &EventKind) -> Option<ResourceRef> {
         use EventKind as E;
         let object = |kind, name: &Name| Some(ResourceRef::Object(kind, name.clone()));

@@ -1,14 +1,16 @@
-//! The five fields of a crontab, on a clock that never changes.
+//! Evaluates the five fields of a crontab, without time zones and daylight saving.
 //!
-//! `cronexpr` reads and matches them. But it takes no day of December for the last of its kind (`L`, `5L`), and it gives up after
-//! four years. So the search for the day is done here.
+//! The library `cronexpr` parses and matches the fields, but it has two limits. In December, it never matches the last day
+//! of the month or the last weekday (`L`, `5L`). And it stops searching after four years. So this module searches for the
+//! day itself.
 
 use cronexpr::Crontab;
 use jiff::civil::{Date, date};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, ToSpan, Zoned};
 
-/// The longest wait for a day that comes at all: 29 February on one day of the week, across a year such as 2100.
+/// How far the search for a day goes. The rarest date is 29 February on a given day of the week, across a century year that
+/// is no leap year, such as 2100.
 const YEARS_MAX: i16 = 40;
 
 /// The name of each field, and what it may look like.
@@ -43,7 +45,7 @@ fn field_names() -> String {
 pub(super) struct Fields {
     /// Minutes, hours and months, on every day.
     clock: Crontab,
-    /// Both kinds of days, at midnight in every month.
+    /// The day of the month and the day of the week, at midnight in every month.
     days: Crontab,
 }
 

@@ -40,7 +40,7 @@ impl Cron {
     pub fn next(&self, after: Timestamp) -> Option<Timestamp> {
         let mut offset = self.offset_at(after.0)?;
         let mut after = after.0;
-        // The time from which on `offset` holds.
+        // The time since which `offset` is valid.
         let mut since = after;
         loop {
             let local = self.fields.next(instant(after + offset)?)?;
@@ -67,7 +67,7 @@ impl Cron {
         Some(i64::from(self.zone.to_offset(instant(ms)?).seconds()) * 1000)
     }
 
-    /// Whether the clock shows this time for the second time.
+    /// Whether this is the second occurrence of a local time, after the clock was set back.
     fn is_repeated(&self, local: jiff::civil::DateTime, offset_ms: i64) -> bool {
         let offsets = self.zone.to_ambiguous_timestamp(local).offset();
         matches!(offsets, AmbiguousOffset::Fold { after, .. } if i64::from(after.seconds()) * 1000 == offset_ms)
@@ -126,7 +126,7 @@ impl Calendar {
 
     /// True for a date such as 30 February.
     pub fn never_comes(&self) -> bool {
-        // Every day that comes at all is found from any time.
+        // If the date exists, the search finds it from any starting time, so a fixed one is used.
         matches!(self, Calendar::Cron(cron) if cron.next(Timestamp(1_700_000_000_000)).is_none())
     }
 }

@@ -1,4 +1,4 @@
-//! Rewrites the ways in which people write the times of a crontab into the one that [`Cron`](super::Cron) reads. Only that is
+//! Rewrites the different spellings of a crontab into the one form that [`Cron`](super::Cron) reads. Only that form is
 //! stored, so that a leader of any release can compute the times.
 
 const NICKNAMES: [(&str, &str); 7] = [
@@ -15,7 +15,7 @@ const WEEKDAYS: &str = "sunday monday tuesday wednesday thursday friday saturday
 /// Far more than any crontab needs. It bounds the work here; longer texts are refused later.
 const BYTES_MAX: usize = 1024;
 
-/// A field of a crontab, whose values go round.
+/// A field of a crontab. Its values are cyclic: the first one follows the last one.
 struct Field {
     first: usize,
     count: usize,
@@ -76,13 +76,13 @@ impl Field {
         if self.position(word).is_some() { format!("{}{rest}", &word[..3]) } else { part.to_string() }
     }
 
-    /// The position of the name that begins with `word`, of which three letters are needed.
+    /// Returns the position of the name that begins with `word`. The word must have at least three letters.
     fn position(&self, word: &str) -> Option<usize> {
         let word = word.to_ascii_lowercase();
         self.names.split(' ').position(|name| word.len() >= 3 && name.starts_with(&word))
     }
 
-    /// The position of a name or a number. Sunday is also 7, which is one round further.
+    /// Returns the position of a name or a number. Sunday may also be written as 7, which is its position in the next week.
     fn value(&self, text: &str) -> Option<usize> {
         let end = self.count + usize::from(self.names == WEEKDAYS);
         let value = self.position(text).or_else(|| text.parse::<usize>().ok()?.checked_sub(self.first));

@@ -1,10 +1,12 @@
-//! Keeps errors short that quote what a user has sent. It is done for all messages at once, because many come from libraries.
+//! Shortens error messages that quote what a user has sent. This happens in one place for all messages, because libraries
+//! write many of them.
 
 /// A message of up to this many characters stays as it is.
 const MESSAGE_CHARS_MAX: usize = 1000;
-/// In a longer message, and in a pointer, a word or a key of more characters is cut.
+/// In a longer message, each word with more characters than this is shortened. The same limit applies to the keys in a JSON
+/// pointer.
 const WORD_CHARS_MAX: usize = 256;
-/// How much of each end of such a word stays.
+/// How many characters stay at each end of a shortened word.
 const WORD_END_CHARS: usize = 40;
 
 /// Cuts the middle out of a long message. Its start says what is wrong, and its end what would be right.

@@ -133,7 +133,7 @@ fn in_words(detail: &str) -> String {
     format!("{found} does not fit here: give {expected}")
 }
 
-/// For a list or a map that a release has accepted as `null`, which is how Go writes an empty one.
+/// Reads `null` as an empty list or map. Go writes empty ones that way, and an earlier release has accepted it.
 pub(crate) fn null_as_empty<'de, T, D>(deserializer: D) -> Result<T, D::Error>
 where
     T: serde::Deserialize<'de> + Default,

@@ -77,7 +77,7 @@ fn split_while(text: &str, is_ascii_part: fn(&u8) -> bool) -> (&str, &str) {
 }
 
 fn unit_ms(unit: &str) -> Option<u64> {
-    // To many tools, this is a month.
+    // Refuse `M`, because it means a month in many tools.
     if unit == "M" {
         return None;
     }
@@ -86,7 +86,8 @@ fn unit_ms(unit: &str) -> Option<u64> {
     found.map(|(_, ms, _)| *ms)
 }
 
-/// A decimal number of units in ms. `None` unless that is a whole number.
+/// Multiplies a decimal number by the length of its unit. Returns `None` unless the result is a whole number of
+/// milliseconds.
 fn times(number: &str, unit_ms: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let scale = 10u128.checked_pow(fraction.len().try_into().ok()?)?;

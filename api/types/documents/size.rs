@@ -18,7 +18,7 @@ pub struct Size(pub u64);
 #[error("`{0}` is not a size: write it with a unit, such as \"500MB\", \"10GB\" or \"1.5GiB\"")]
 pub struct InvalidSize(String);
 
-/// The largest first.
+/// The units with their sizes in bytes, from the largest to the smallest.
 const UNITS: [(&str, u64); 8] = [
     ("TiB", 1 << 40),
     ("TB", 1_000_000_000_000),
@@ -52,7 +52,7 @@ impl FromStr for Size {
     }
 }
 
-/// Exact, in the largest unit in which that is a whole number.
+/// Shows the exact size, in the largest unit in which it is a whole number.
 impl fmt::Display for Size {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let whole = UNITS.into_iter().find(|(_, unit)| self.0 >= *unit && self.0.is_multiple_of(*unit));

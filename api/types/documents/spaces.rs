@@ -1,6 +1,7 @@
-//! Characters that look like a space, or like nothing, but are letters for YAML. They come with text from web pages and chats.
+//! Detects characters that look like a space or are invisible, but that YAML treats as ordinary text. People copy them by
+//! accident from web pages and chats.
 
-/// What to call such a character in a message. `None` for all others.
+/// Returns the name of such a character for a message, or `None` for any other character.
 pub fn odd_space_name(c: char) -> Option<String> {
     let kind = match c {
         '\u{a0}' | '\u{2007}' | '\u{202f}' => "a no-break space",

@@ -60,8 +60,8 @@ impl<Of: DeserializeOwned + ToSchema, Rest: DeserializeOwned + ToSchema> Typed<O
     }
 }
 
-/// Removes known fields that say nothing: `null`, and in a field of another type also `false`, `[]` and `{}`. Documents that
-/// older releases printed have them, such as `sudo: false` in a pause.
+/// Removes known fields that are empty: those that are `null`, and the fields of other types that are `false`, `[]` or
+/// `{}`. Older releases printed documents with such fields, for example a pause with `sudo: false`.
 fn remove_empty<Of: ToSchema>(name: &str, fields: &mut Map<String, Value>) {
     if !fields.values().any(is_empty) {
         return;
@@ -83,12 +83,13 @@ fn is_empty(value: &Value) -> bool {
     }
 }
 
-/// An error without a pointer concerns the type itself.
+/// Points an error at the field `type`, if it has no pointer yet.
 fn at_type(error: FieldError) -> FieldError {
     if error.pointer.is_empty() { FieldError::new("/type", error.detail) } else { error }
 }
 
-/// The required fields of the type `name` that are missing, and the given fields that belong to another type.
+/// Returns an error for each missing required field of the type `name`, and for each given field that belongs to another
+/// type.
 fn field_errors<Of: ToSchema>(name: &str, given: &[String]) -> Vec<FieldError> {
     let types = types::<Of>();
     let Some((_, own)) = types.iter().find(|(of, _)| of == name) else { return Vec::new() };

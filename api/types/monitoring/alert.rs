@@ -1,4 +1,4 @@
-//! Alerts: what is wrong now, and where.
+//! Alerts: the problems that triggers see now, and the hosts that have them.
 
 use std::collections::BTreeMap;
 

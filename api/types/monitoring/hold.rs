@@ -1,4 +1,4 @@
-//! What holds back the repairs or messages of a trigger.
+//! The reasons for which a trigger's repairs or messages are suspended.
 
 use rscaler_model::holds::{HoldReport, TriggerHold};
 use rscaler_model::{Name, Timestamp};

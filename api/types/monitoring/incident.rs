@@ -1,4 +1,4 @@
-//! Incidents: the story of one trigger's firing on one host.
+//! Incidents. An incident is the history of one trigger's firing on one host.
 
 use std::collections::BTreeMap;
 

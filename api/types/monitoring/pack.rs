@@ -1,4 +1,4 @@
-//! How stored objects stand to the packs that they were made from.
+//! How stored objects differ from the packs that they were made from.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -1,4 +1,4 @@
-//! What a trigger measures and with what it compares that, for graphs.
+//! The values that a trigger measures and their thresholds, for graphs.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -4,7 +4,7 @@ use utoipa::ToSchema;
 
 use crate::{Credential, Document, FieldError, Fields, ScheduleTimes, Span, Text};
 
-/// The region that S3 and most services with its API take if none is named.
+/// The default region of S3, and of most services that have its API.
 const REGION: &str = "us-east-1";
 
 /// Scheduled backups. Give `cron` or `every`, and a `directory` or a `bucket`. With neither, they go to `backups` in the data

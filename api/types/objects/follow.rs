@@ -1,4 +1,4 @@
-//! The field `follow` of a cluster, and how it stands.
+//! The field `follow` of a cluster, and the status of its source.
 
 use std::collections::BTreeMap;
 
@@ -62,7 +62,7 @@ pub struct Follow {
 }
 
 impl Follow {
-    /// Refuses unless it has one source, and only the fields of that source.
+    /// Checks that exactly one source is given, and only the fields that belong to that source.
     pub(super) fn check(&self) -> Result<(), FieldError> {
         let source = match (&self.url, &self.script) {
             (Some(url), _) if !is_url(url) => {
@@ -108,7 +108,7 @@ impl Follow {
         }
     }
 
-    /// `None` if it follows an inventory.
+    /// Converts the EC2 tag. Returns `None` if the cluster follows an inventory.
     pub(super) fn tag(&self) -> Result<Option<FollowedTag>, FieldError> {
         if self.url.is_some() || self.script.is_some() {
             return Ok(None);
@@ -123,7 +123,7 @@ impl Follow {
         Ok(Some(FollowedTag { ec2_profile, key: key.to_string(), value: value.to_string(), ssh_profile }))
     }
 
-    /// `None` if it follows a tag.
+    /// Converts the inventory. Returns `None` if the cluster follows an EC2 tag.
     pub(super) fn inventory(self, seal: &mut Seal<'_>) -> Result<Option<FollowedInventory>, Problem> {
         let source = match (self.url, self.script) {
             (Some(url), _) => InventorySource::Url {

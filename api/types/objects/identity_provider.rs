@@ -108,7 +108,7 @@ impl Document for IdentityProvider {
     }
 }
 
-/// Whether nobody on the way to this address can read or change what is sent.
+/// Whether the traffic to this address is safe from being read or changed on the network.
 pub fn is_protected(url: &reqwest::Url) -> bool {
     let is_local = matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"));
     url.scheme() == "https" || url.scheme() == "http" && is_local

@@ -5,7 +5,7 @@ use utoipa::ToSchema;
 use crate::documents::variants::same_variants;
 use crate::{Document, FieldError, Fields, Filter, Labels, Lookup, ScheduleTimes, Span, Time};
 
-/// The end of a window that recurs for good: the year 9000.
+/// The end of a recurring window that never ends: the year 9000.
 const FOREVER: Timestamp = Timestamp(221_845_392_000_000);
 
 /// A mute: a period in which triggers neither fire nor send reminders. With `only`, triggers fire, but either their notifications or

@@ -37,7 +37,8 @@ pub struct NamedServer {
 }
 
 impl NamedServer {
-    /// The name under which a pack lists a server. A port stands for that of 127.0.0.1, but PostgreSQL's servers are their ports.
+    /// Returns the name under which a pack lists a server. A port number alone means that port on 127.0.0.1, except in the
+    /// packs `postgresql` and `jvm`, where it stays as it is.
     pub fn listed_name(pack: &str, server: &str) -> String {
         let is_port = server.parse::<u16>().is_ok() && !["postgresql", "jvm"].contains(&pack);
         if is_port { format!("127.0.0.1:{server}") } else { server.to_string() }

@@ -81,7 +81,8 @@ impl<'de> Deserialize<'de> for Argument {
             Value::Object(map) if map.len() == 1 && map.contains_key("secret") => {
                 Name::deserialize(&map["secret"]).map(Argument::Secret).map_err(D::Error::custom)
             }
-            // The version 1.10 has become 1.1 by now. The error does not quote the value, because it may be secret.
+            // Refuse numbers, because parsing may already have changed them: the version 1.10 has become 1.1. The error
+            // does not quote the value, because it may be secret.
             Value::Number(_) => {
                 Err(D::Error::custom("write a number in quotes, so that it stays as you wrote it"))
             }

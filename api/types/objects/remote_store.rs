@@ -61,7 +61,7 @@ impl Document for RemoteStore {
     }
 }
 
-/// Whether it has a host, and a valid port if it has one.
+/// Whether the text is a URL with a host. A port is optional, but must be valid.
 pub(super) fn is_url(text: &str) -> bool {
     text.parse().is_ok_and(|uri: http::Uri| {
         uri.port_u16().is_some()

@@ -157,7 +157,7 @@ impl ScheduleTimes {
         let times = match (self.cron, self.time_zone, self.every) {
             (Some(cron), zone, None) => {
                 let time_zone = zone.unwrap_or_else(|| "UTC".to_string());
-                // Each is checked alone, so that a mistake in one does not hide one in the other.
+                // Check the crontab and the time zone separately, so that mistakes in both are reported at once.
                 let cron = normalize(&cron).map_err(|error| ("cron", error.to_string()));
                 let cron = cron.and_then(|cron| Cron::new(&cron, "UTC").map(|_| cron));
                 match (cron, Cron::new("0 0 * * *", &time_zone).err()) {

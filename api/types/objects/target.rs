@@ -75,7 +75,7 @@ impl<'de> Deserialize<'de> for Labels {
                 LabelSelector(map.into_iter().map(|(key, value)| (key, LabelCondition::Is(value))).collect())
             }
         };
-        // They are shown as a text, and must mean the same if that is applied again.
+        // Labels are shown as one text. Parsing that text must give the same labels, because users apply what was shown.
         if labels.to_string().parse().as_ref() != Ok(&labels) {
             return Err(de::Error::custom(
                 "a selector can't name labels with commas, or with `=` or `!` in their keys",
@@ -192,7 +192,8 @@ struct TargetFields {
     nodes: Vec<String>,
     #[serde(skip_serializing_if = "Labels::is_empty")]
     labels: Labels,
-    /// A label may contain `$`, which a name can't. So a target whose only variables are in labels has to say so.
+    /// Whether `$` in labels begins a variable. A name can't contain `$`, but a label can. So a target whose only variables
+    /// are in labels needs this flag.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     expand_labels: bool,
 }

@@ -1,4 +1,4 @@
-//! The facts that released failures have only in their text.
+//! Extracts facts from the failure messages of released versions, which have no fields for them.
 
 use rscaler_model::Kind;
 use rscaler_util::encodings::{JvmNote, Missing, NOT_RMI, PORT_CLOSED, SshFailure};

@@ -1,4 +1,4 @@
-//! Stored sentences in today's words. Names, commands and output stay as their authors wrote them.
+//! Rewrites stored sentences in today's words. Names, commands and output stay as their authors wrote them.
 
 use rscaler_model::{Action, ActionKind, rounded};
 use rscaler_util::encodings::NoCapacity;
@@ -36,7 +36,7 @@ const STEPS: [&str; 4] = [
     "delete the node and its machine",
 ];
 
-/// Says "host" for "node" in a sentence that has other people's text only in backticks or double quotes.
+/// Replaces "node" with "host". Text from users must be in backticks or double quotes, where it stays unchanged.
 pub fn in_host_words(sentence: &str) -> String {
     let mut text = String::new();
     let mut open_quote = None;

@@ -99,7 +99,8 @@ pub struct SavedKeyring {
 }
 
 impl SavedKeyring {
-    /// How many keys are named. Keys that are newer than the one in use are few.
+    /// How many of the newest keys are listed. This includes the key in use, because only a few keys are newer than that
+    /// one.
     const KEYS_MAX: usize = 64;
 
     /// Describes a keyring.

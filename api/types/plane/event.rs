@@ -258,7 +258,7 @@ impl From<&EventKind> for EventType {
     }
 }
 
-/// Without `changes`, which need the documents of all kinds.
+/// Leaves `changes` empty, because computing them needs the documents of all kinds.
 impl From<&rscaler_model::Event> for Event {
     fn from(event: &rscaler_model::Event) -> Self {
         let fact = facts::of(event);

@@ -65,7 +65,8 @@ pub struct Grant {
     pub secrets: Option<bool>,
 }
 
-/// Who takes the last job out of a grant means to allow less, and not all that the role can do.
+/// Reads the field `jobs`, and refuses an empty list. A user who removes the last job from a grant wants to allow less, but
+/// a grant without jobs allows all that its role can do.
 fn some_jobs<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<Name>, D::Error> {
     let jobs = Vec::deserialize(deserializer)?;
     let message = "name at least one job, or remove the grant: without `jobs` it allows much more";
@@ -99,7 +100,7 @@ impl From<Grant> for rscaler_model::Grant {
     }
 }
 
-/// Rights that are usual for the role are left out, so that they follow if the role is changed.
+/// Leaves out the rights that are the default for the role, so that they change with the role if the document is edited.
 impl From<&rscaler_model::Grant> for Grant {
     fn from(grant: &rscaler_model::Grant) -> Grant {
         let usual = rscaler_model::Grant::from(grant.role);

@@ -1,4 +1,4 @@
-//! The one list of what the control plane knows to be wrong.
+//! The list of all problems that the control plane knows about.
 
 use rscaler_model::Name;
 use serde::{Deserialize, Serialize};

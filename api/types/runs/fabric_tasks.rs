@@ -36,7 +36,8 @@ pub struct FabricArgument {
     pub default: Option<String>,
 }
 
-/// The program that reads scripts writes `null` for Python's `None`, which is a default like any other.
+/// Reads the default of an argument. The program that parses Fabric scripts writes `null` for Python's `None`. That is a
+/// real default, so it becomes the text `None`.
 fn as_written<'de, D: Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {
     Ok(Some(Option::<String>::deserialize(from)?.unwrap_or_else(|| "None".to_string())))
 }

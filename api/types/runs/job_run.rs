@@ -219,7 +219,7 @@ impl From<&JobRun> for JobRequest {
             with: show_arguments(&job.with),
             cluster: None,
             node: None,
-            // Earlier clients refuse unknown fields here, so a run has these as its `Narrowing`.
+            // Earlier clients refuse unknown fields here, so a run shows its hosts and labels in its `Narrowing` instead.
             nodes: Vec::new(),
             labels: Labels::default(),
             reference,

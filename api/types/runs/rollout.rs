@@ -1,4 +1,4 @@
-//! How far a run that goes host by host has come.
+//! The progress of a run that works through its hosts in batches.
 
 use rscaler_model::{Name, StepPart};
 use serde::{Deserialize, Serialize};
@@ -91,7 +91,7 @@ same_variants! {
 }
 
 impl Rollout {
-    /// That of a run, without its lists of hosts.
+    /// Returns the rollout of a run, without the lists of hosts.
     pub(super) fn of(run: &rscaler_model::Run) -> Option<Rollout> {
         let rollout = run.rollout.as_ref()?;
         let in_batches = (0..).zip(&run.steps).filter(|(_, step)| step.part != StepPart::Once);
@@ -111,7 +111,7 @@ impl Rollout {
         })
     }
 
-    /// The same with the hosts whose turn has come.
+    /// Like [`Rollout::of`], but also lists the hosts that the rollout has reached.
     pub(super) fn in_full(run: &rscaler_model::Run) -> Option<Rollout> {
         let mut hosts: Vec<RolloutHost> = run.rollout.as_ref()?.hosts.iter().map(show_host).collect();
         hosts.sort_by_key(|host| host.batch);

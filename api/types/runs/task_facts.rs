@@ -1,4 +1,4 @@
-//! Why a task has failed and how far it has come, for programs.
+//! The cause of a task's failure and the task's progress, in a form that programs can read.
 
 use rscaler_model::{self as model, Name};
 use serde::{Deserialize, Serialize};

@@ -42,7 +42,7 @@ impl Transcript {
             match chunk.stream {
                 stream if self.only.is_some_and(|only| only != stream) => {}
                 Stream::Note => self.remark(&mut text, &String::from_utf8_lossy(&chunk.bytes())),
-                // The same is in the output for people.
+                // Skip these streams, because the other streams have the same content in readable form.
                 Stream::Results | Stream::Recording if self.only.is_none() => {}
                 _ => self.add(&mut text, &chunk.bytes()),
             }

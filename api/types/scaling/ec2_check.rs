@@ -55,7 +55,8 @@ pub struct Ec2Instance {
 }
 
 impl Ec2Instance {
-    /// The name for its host: its `Name` tag as far as hosts can have that, or its id if another host has the name.
+    /// Returns a name for the instance's host: its `Name` tag, converted to a valid name. If that is impossible or another
+    /// host has the name, the instance's id is used.
     pub fn node_name(&self, is_taken: impl Fn(&Name) -> bool) -> Name {
         let tag = self.tags.get("Name").map(String::as_str).unwrap_or_default();
         let name = tag.replace(|c| !is_name_char(c), "-").to_lowercase();

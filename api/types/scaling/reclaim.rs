@@ -1,4 +1,4 @@
-//! Taking back the machines of a control plane that was backed up.
+//! Requests to take over the machines of a control plane after its backup was restored.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

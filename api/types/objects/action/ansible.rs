@@ -70,7 +70,7 @@ pub struct AnsibleAction {
 pub struct ExtraVars(Map<String, Value>);
 
 impl AnsibleAction {
-    /// Refuses a variable with two values.
+    /// Refuses a variable that is given both in `variables` and in `extra_vars`.
     pub(super) fn check_variables(&self) -> Result<(), FieldError> {
         let mut typed = self.extra_vars.iter().flat_map(|variables| variables.0.keys());
         match typed.find(|name| self.variables.contains_key(*name)) {

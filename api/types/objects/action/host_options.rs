@@ -1,4 +1,5 @@
-//! A run shows the later fields of its actions apart from their `details`, because clients of 0.1.0 refuse unknown fields there.
+//! The fields of actions that were added after 0.1.0. A run shows them apart from the `details` of a step, because clients
+//! of 0.1.0 refuse unknown fields there.
 
 use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
@@ -34,7 +35,7 @@ impl HostOptions {
     pub(crate) fn take_from(action: &mut Action) -> HostOptions {
         let mut options = HostOptions::default();
         options.swap_with(action);
-        // The action keeps the names of its steps.
+        // The action keeps its steps, but without their targets and arguments.
         if let Some(steps) = action.of.steps_mut().filter(|steps| steps.iter().any(has_options)) {
             options.steps.clone_from(steps);
             for step in steps {
@@ -45,7 +46,7 @@ impl HostOptions {
         options
     }
 
-    /// Completes the `details` of a step.
+    /// Puts these fields back into the action that a step has in its `details`.
     pub fn put_into(mut self, action: &mut Action) {
         self.swap_with(action);
         if let Some(steps) = action.of.steps_mut()

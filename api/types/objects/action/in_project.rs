@@ -9,7 +9,7 @@ use crate::{FieldError, Text};
 /// The value of `requirements` that installs nothing.
 const NO_REQUIREMENTS: &str = "none";
 
-/// The script of an action that names a project instead.
+/// The placeholder for the script of an action that takes its script from a project.
 pub(super) fn no_script() -> Text {
     Text::Inline(String::new())
 }

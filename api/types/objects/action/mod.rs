@@ -133,7 +133,8 @@ impl ActionKind {
         }
     }
 
-    /// The field `ssh_profile` of the types that log in to a host. Those that add a host mean its own profile by that name.
+    /// Returns the field `ssh_profile` of the types that log in to a host. The types that add a host have a field of the
+    /// same name, but there it is the profile of the new host.
     fn login_mut(&mut self) -> Option<&mut Option<Name>> {
         match self {
             ActionKind::Command(action) => Some(&mut action.ssh_profile),
@@ -204,7 +205,8 @@ impl From<&rscaler_model::ActionKind> for ActionKind {
             rscaler_model::ActionKind::Email(action) => ActionKind::Email(action.into()),
             rscaler_model::ActionKind::InProject(action) => (&**action).into(),
             rscaler_model::ActionKind::SyncProject(action) => ActionKind::SyncProject(action.into()),
-            // Only steps hold these two, and no document shows them this way. Programs of earlier releases get the nearest kind.
+            // These two kinds occur only inside steps, whose documents have other fields for them. Programs that were
+            // written for earlier releases get the most similar kind.
             rscaler_model::ActionKind::Verify(verify) => {
                 ActionKind::Pause(PauseAction { time: verify.hold.into() })
             }
@@ -296,7 +298,8 @@ impl Document for Action {
         }
         in_project::check(&self.of).map_err(|error| vec![error])?;
         let action = rscaler_model::Action::from(self);
-        // A document that 0.1.0 could have had gets a warning instead.
+        // A field without an effect is an error only in a document that 0.1.0 could not have accepted. Other documents get
+        // a warning instead.
         let is_newer = action.feature_level() >= rscaler_model::level::JOBS;
         if is_newer && let Some((field, why)) = action.idle_field() {
             return Err(vec![FieldError::new(format!("/{field}"), why)]);

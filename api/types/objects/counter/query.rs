@@ -93,7 +93,7 @@ impl QueryCounter {
     }
 }
 
-/// Why the expression at `pointer` gives no numbers.
+/// Returns an error for the field at `pointer` if the expression is invalid, or if its result is not numeric.
 pub(crate) fn expression_error(pointer: &str, expression: &str) -> Option<FieldError> {
     let detail = match Query::parse(expression).map(|query| query.value_type()) {
         _ if let Some(variable) = grafana_variable(expression) => format!(
@@ -110,7 +110,8 @@ pub(crate) fn expression_error(pointer: &str, expression: &str) -> Option<FieldE
     Some(FieldError::new(pointer, detail))
 }
 
-/// An expression that was copied from a panel would be valid, and match nothing.
+/// Finds a Grafana variable such as `$instance`. An expression that was copied from a panel with its variables could be
+/// valid PromQL, but it would match nothing.
 fn grafana_variable(query: &str) -> Option<&str> {
     query.match_indices('$').find_map(|(at, _)| {
         let (before, rest) = query.split_at(at);

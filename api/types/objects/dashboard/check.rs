@@ -1,4 +1,5 @@
-//! Finds all mistakes of a dashboard at once. Queries are not parsed: what they are depends on the values of variables.
+//! Finds all mistakes of a dashboard at once. It does not parse queries, because their final text depends on the values of
+//! variables.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! What the import of a Grafana dashboard answers.
+//! The result of importing a Grafana dashboard.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

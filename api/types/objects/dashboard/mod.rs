@@ -1,5 +1,5 @@
-//! The document of a dashboard. It is stored as JSON, so its fields are a format: one that is added needs a feature level.
-//! The server refuses later fields while a peer is too old for them: see `resources/dashboard_level.rs`.
+//! The document of a dashboard. It is stored as JSON, so its fields are a stored format, and each new field needs a feature
+//! level. The server refuses newer fields while a peer is too old for them: see `resources/dashboard_level.rs`.
 
 mod check;
 mod import;
@@ -132,7 +132,8 @@ impl Document for Dashboard {
     }
 }
 
-/// Shows the stored text, so that nothing is lost if somebody saves what they see.
+/// Builds the dashboard that is shown if the stored JSON can't be read. It contains the stored text, so that nothing is
+/// lost if a user saves it.
 fn unreadable(layout: &str, why: &serde_json::Error) -> Dashboard {
     let text = format!("This peer can't read the dashboard: {why}\n\n    {layout}");
     let panels = vec![Panel { kind: PanelType::Text, text, ..Panel::default() }];

@@ -295,7 +295,8 @@ impl<'de> Deserialize<'de> for ScalingRule {
     }
 }
 
-/// This needs the fields as they were written, before they get their defaults.
+/// Checks that a rule names only one thing to measure. It needs the fields as they were written, before they get their
+/// defaults.
 fn check_source(fields: &mut Map<String, Value>) -> Result<(), &'static str> {
     let given = |name: &str| fields.get(name).filter(|value| !value.is_null()).cloned();
     let is_target = given("type") == Some(json!("target"));
@@ -316,7 +317,7 @@ fn check_source(fields: &mut Map<String, Value>) -> Result<(), &'static str> {
     }
 }
 
-/// Takes the unit off the number of a rule, and refuses numbers that can't be meant.
+/// Removes the unit from the number of a rule, and refuses numbers that make no sense for its measure.
 fn read_number(fields: &mut Map<String, Value>, measure: &str, is_target: bool) -> Result<(), &'static str> {
     let Some(value) = fields.get_mut(if is_target { "value" } else { "threshold" }) else { return Ok(()) };
     let units: &[(&str, f64)] = match measure {

@@ -72,7 +72,7 @@ impl PartialSchema for Reboot {
 impl ToSchema for Reboot {}
 
 impl Step {
-    /// The action that it holds. `None` if it names one.
+    /// Returns the action that is written inside the step, or `None` if the step names a stored action.
     pub(super) fn inline_action(
         &self,
         parameters: &[crate::Parameter],
@@ -212,12 +212,12 @@ fn check_condition(pointer: &str, expression: &str) -> Result<(), FieldError> {
         return Err(FieldError::new(pointer, detail));
     }
     let expression = &measures::in_condition(expression);
-    // Which parameters there are is up to the job.
+    // Accept any parameter here, because only the job knows which ones exist.
     let example = rscaler_promql::with_values(expression, |_| Some(Ok("value".to_string())));
     expression_error(pointer, example.as_deref().unwrap_or(expression)).map_or(Ok(()), Err)
 }
 
-/// `requests: 20` is valid PromQL, and would let every idle host pass.
+/// Also refuses an expression that reads no metric. `requests: 20` is valid PromQL, but every idle host would pass it.
 fn check_requests(expression: &str) -> Result<(), FieldError> {
     if rscaler_promql::Query::parse(expression).is_ok_and(|query| query.inputs().selectors.is_empty()) {
         let detail = "give a condition on a metric, such as `sum(increase(http_requests_total[5m])) >= 20`";

@@ -258,12 +258,12 @@ fn template_errors(field: &str, texts: &BTreeMap<String, String>) -> impl Iterat
 
 fn usual_group_wait(source: &TriggerSource, per: rscaler_model::Per, depends_on: &[Name]) -> Span {
     match source {
-        // As in Alertmanager. The alerts of one evaluation come together anyway.
+        // This is the default of Alertmanager. The alerts of one evaluation arrive together anyway.
         TriggerSource::Expression(_) => Span::secs(30),
         TriggerSource::Conditions(_) if per == rscaler_model::Per::Trigger && depends_on.is_empty() => {
             Span::secs(0)
         }
-        // Other hosts, or a trigger that it depends on, may be about to fire.
+        // Wait longer, because the trigger may soon fire on other hosts, or a trigger that it depends on may fire.
         TriggerSource::Conditions(_) => Span::secs(60),
     }
 }
@@ -317,7 +317,7 @@ fn convert_give_up(give_up: GiveUp) -> rscaler_model::GiveUp {
 }
 
 impl Trigger {
-    /// Refuses the fields of the other form.
+    /// Refuses the fields that belong to `when` in a trigger with `expr`, and the other way round.
     fn check_form(&self) -> Result<(), FieldError> {
         let of_conditions = [
             ("when", self.when.as_ref().is_some_and(|when| !when.is_empty())),

@@ -5,7 +5,7 @@ use rscaler_model::FactType::{self, *};
 
 use super::EventSeverity::{self, Error, Info, Ok, Warning};
 
-/// The sentence is a [template](rscaler_model::facts::template).
+/// Returns the severity and the sentence for a type of fact. The sentence is a [template](rscaler_model::facts::template).
 #[rustfmt::skip]
 pub(super) fn of(kind: FactType, cause: Option<FactCause>) -> (EventSeverity, &'static str) {
     match kind {
