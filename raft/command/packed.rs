@@ -134,26 +134,44 @@ fn compress(mut readings: Readings) -> Option<Compressed> {
     Some(Compressed { unpacked_bytes: plain.len() as u32, bytes: zstd::bulk::compress(&plain, LEVEL).ok()? })
 }
 
-fn decompress(Compressed { unpacked_bytes, bytes }: &Compressed) -> Result<Readings, String> {
+/// Why packed samples can't be read.
+#[derive(Debug, thiserror::Error)]
+enum UnpackError {
+    #[error("{0}")]
+    Decompress(std::io::Error),
+    #[error("they have another size than they claim")]
+    WrongSize,
+    #[error("{0}")]
+    Decode(rscaler_codec::Error),
+    /// Holds the message of [`rows::unpack_columns`].
+    #[error("{0}")]
+    Rows(String),
+    #[error("their rows do not fit their batches")]
+    WrongRowCount,
+}
+
+fn decompress(Compressed { unpacked_bytes, bytes }: &Compressed) -> Result<Readings, UnpackError> {
     let expected = *unpacked_bytes as usize;
     let plain =
-        zstd::bulk::decompress(bytes, expected.min(UNPACKED_BYTES_MAX)).map_err(|error| error.to_string())?;
+        zstd::bulk::decompress(bytes, expected.min(UNPACKED_BYTES_MAX)).map_err(UnpackError::Decompress)?;
     if plain.len() != expected {
-        return Err("they have another size than they claim".to_string());
+        return Err(UnpackError::WrongSize);
     }
     let Columns { without_rows: mut readings, lengths, rows } =
-        rscaler_codec::decode_plain(&plain).map_err(|error| error.to_string())?;
-    let all = rows::unpack_columns(&rows, SampleBatch::ROWS_MAX)?;
+        rscaler_codec::decode_plain(&plain).map_err(UnpackError::Decode)?;
+    let all = rows::unpack_columns(&rows, SampleBatch::ROWS_MAX)
+        .map_err(|error| UnpackError::Rows(error.to_string()))?;
     let batches = readings.batches();
     let mut rest = all.as_slice();
     if lengths.len() != batches.len()
         || lengths.iter().map(|length| u64::from(*length)).sum::<u64>() != all.len() as u64
     {
-        return Err("their rows do not fit their batches".to_string());
+        return Err(UnpackError::WrongRowCount);
     }
     for (batch, length) in batches.iter_mut().zip(lengths) {
         let (own, others) = rest.split_at(length as usize);
-        (batch.rows, rest) = (own.to_vec(), others);
+        batch.rows = own.to_vec();
+        rest = others;
     }
     Ok(readings)
 }
@@ -168,7 +186,7 @@ impl<'de> Deserialize<'de> for Packed {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Packed, D::Error> {
         let compressed = Compressed::deserialize(deserializer)?;
         let readings = decompress(&compressed)
-            .map_err(|why| serde::de::Error::custom(format!("packed samples: {why}")))?;
+            .map_err(|error| serde::de::Error::custom(format!("packed samples: {error}")))?;
         Ok(Packed { readings, compressed })
     }
 }

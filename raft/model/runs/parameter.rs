@@ -61,7 +61,7 @@ impl Parameter {
     /// Checks a value. The error does not quote it, because it may be secret.
     ///
     /// # Errors
-    /// What would be right.
+    /// A message that says which values are allowed.
     pub fn accept(&self, value: &str) -> Result<(), String> {
         let name = &self.name;
         if value.len() > VALUE_BYTES_MAX || value.contains('\0') {
@@ -74,7 +74,7 @@ impl Parameter {
             return Err(format!("`{name}` is one of: {}", self.choices.join(", ")));
         }
         match &self.pattern {
-            Some(pattern) if !compile(pattern)?.is_match(value) => {
+            Some(pattern) if !compile(pattern).map_err(|error| error.to_string())?.is_match(value) => {
                 Err(format!("`{name}` must match `{pattern}`"))
             }
             _ => Ok(()),
@@ -97,8 +97,8 @@ impl Parameter {
             let detail = "every viewer could read it: a secret parameter has no default and no choices";
             errors.require(!secret || default.is_none(), &at("default"), detail);
             errors.require(!secret || choices.is_empty(), &at("choices"), detail);
-            if let Some(Err(why)) = pattern.as_deref().map(compile) {
-                errors.fail(&at("pattern"), why);
+            if let Some(Err(error)) = pattern.as_deref().map(compile) {
+                errors.fail(&at("pattern"), error.to_string());
             } else if let Some(Err(why)) = default.as_deref().map(|default| parameter.accept(default)) {
                 errors.fail(&at("default"), why);
             }
@@ -158,16 +158,28 @@ impl Parameter {
     }
 }
 
-fn compile(pattern: &str) -> Result<Regex, String> {
+/// Why the `pattern` of a parameter can't be used.
+#[derive(Debug, thiserror::Error)]
+enum PatternError {
+    #[error("a pattern takes at most 256 bytes")]
+    TooLong,
+    #[error("this is no regular expression: {}", .0.to_string().lines().last().unwrap_or_default())]
+    Invalid(regex_lite::Error),
+}
+
+/// Compiles a pattern so that it matches only a whole value.
+fn compile(pattern: &str) -> Result<Regex, PatternError> {
     if pattern.len() > PATTERN_BYTES_MAX {
-        return Err("a pattern takes at most 256 bytes".to_string());
+        return Err(PatternError::TooLong);
     }
-    // Every peer does this while it applies an entry. `regex` takes milliseconds for a class of Unicode.
-    let build = |text: &str| RegexBuilder::new(text).size_limit(COMPILED_BYTES_MAX).build();
     // It is compiled alone first, because `a)|(b` would break out of the anchors.
-    build(pattern).and_then(|_| build(&format!(r"\A(?:{pattern})\z"))).map_err(|error| {
-        format!("this is no regular expression: {}", error.to_string().lines().last().unwrap_or_default())
-    })
+    build_regex(pattern)?;
+    build_regex(&format!(r"\A(?:{pattern})\z"))
+}
+
+/// Uses `regex_lite`, because every peer runs this while it applies an entry, and `regex` takes milliseconds for a Unicode class.
+fn build_regex(text: &str) -> Result<Regex, PatternError> {
+    RegexBuilder::new(text).size_limit(COMPILED_BYTES_MAX).build().map_err(PatternError::Invalid)
 }
 
 #[cfg(test)]

@@ -101,7 +101,7 @@ pub fn widest(template: &TargetTemplate) -> Target {
 /// # Errors
 /// A value is missing, or does not fit its place.
 pub fn resolve(template: &TargetTemplate, values: &TargetValues<'_>) -> Result<Target, String> {
-    fill(template, &|variable| value_of(variable, values))
+    fill(template, &|variable| value_of(variable, values)).map_err(|error| error.to_string())
 }
 
 /// Whether a run can choose this host, apart from the template's `cluster`. A parameter may have any of its choices, or any
@@ -173,47 +173,73 @@ pub(crate) fn check(template: &TargetTemplate, job: &Job, pointer: &str, errors:
     let example = fill(template, &|variable| {
         let Variable::Parameter(name) = variable else { return Ok("x".to_string()) };
         match job.parameters.iter().find(|parameter| parameter.name == name) {
-            _ if results.contains(name) => Err(format!(
-                "`{name}` is the result of a step, but targets are resolved before the first step"
-            )),
-            None => Err(format!(
-                "the job has no parameter `{name}`; for a label of the cluster, write `${{cluster.labels.KEY}}`"
-            )),
+            _ if results.contains(name) => Err(TemplateError::ResultOfStep { name: name.to_string() }),
+            None => Err(TemplateError::UnknownParameter { name: name.to_string() }),
             Some(parameter) if parameter.secret => {
-                Err(format!("`{name}` is secret, but a run shows its targets"))
+                Err(TemplateError::SecretParameter { name: name.to_string() })
             }
             Some(_) => Ok("x".to_string()),
         }
     });
-    if let Err(why) = example {
-        errors.fail(pointer, why);
+    if let Err(error) = example {
+        errors.fail(pointer, error.to_string());
     }
 }
 
-type Lookup<'a> = &'a dyn Fn(Variable<'_>) -> Result<String, String>;
+/// Why a template does not give a target.
+#[derive(Debug, thiserror::Error)]
+enum TemplateError {
+    #[error("`{name}` is the result of a step, but targets are resolved before the first step")]
+    ResultOfStep { name: String },
+    #[error("the job has no parameter `{name}`; for a label of the cluster, write `${{cluster.labels.KEY}}`")]
+    UnknownParameter { name: String },
+    #[error("`{name}` is secret, but a run shows its targets")]
+    SecretParameter { name: String },
+    #[error("give a value for the parameter `{name}`")]
+    MissingArgument { name: String },
+    #[error("the parameter `{name}` must be 1 to 255 letters, digits, `.`, `_` or `-`")]
+    InvalidArgument { name: String },
+    #[error("the run needs a cluster")]
+    MissingCluster,
+    #[error("cluster `{cluster}` has no label `{key}`")]
+    MissingLabel { cluster: Name, key: String },
+    #[error("the label `{key}` of cluster `{cluster}` must be 1 to 255 letters, digits, `.`, `_` or `-`")]
+    InvalidLabel { cluster: Name, key: String },
+    #[error("`{text}` is not a valid name")]
+    InvalidName { text: String },
+    /// Holds the last message of [`NodeSelector::check`].
+    #[error("{0}")]
+    InvalidSelector(String),
+}
 
-fn value_of(variable: Variable<'_>, values: &TargetValues<'_>) -> Result<String, String> {
-    let (source, value) = match (variable, values.cluster) {
+/// Returns the value of a variable.
+type Lookup<'a> = &'a dyn Fn(Variable<'_>) -> Result<String, TemplateError>;
+
+fn value_of(variable: Variable<'_>, values: &TargetValues<'_>) -> Result<String, TemplateError> {
+    match (variable, values.cluster) {
         (Variable::Parameter(name), _) => match values.with.get(name) {
-            Some(Argument::Text(text)) => (format!("the parameter `{name}`"), text),
-            _ => return Err(format!("give a value for the parameter `{name}`")),
+            Some(Argument::Text(text)) if is_plain_value(text) => Ok(text.clone()),
+            Some(Argument::Text(_)) => Err(TemplateError::InvalidArgument { name: name.to_string() }),
+            _ => Err(TemplateError::MissingArgument { name: name.to_string() }),
         },
-        (_, None) => return Err("the run needs a cluster".to_string()),
-        (Variable::ClusterName, Some((cluster, _))) => return Ok(cluster.to_string()),
+        (_, None) => Err(TemplateError::MissingCluster),
+        (Variable::ClusterName, Some((cluster, _))) => Ok(cluster.to_string()),
         (Variable::ClusterLabel(key), Some((cluster, labels))) => match labels.get(key) {
-            Some(text) => (format!("the label `{key}` of cluster `{cluster}`"), text),
-            None => return Err(format!("cluster `{cluster}` has no label `{key}`")),
+            Some(text) if is_plain_value(text) => Ok(text.clone()),
+            Some(_) => Err(TemplateError::InvalidLabel { cluster: cluster.clone(), key: key.to_string() }),
+            None => Err(TemplateError::MissingLabel { cluster: cluster.clone(), key: key.to_string() }),
         },
-    };
-    // An empty value, a wildcard or a negation would choose hosts that the job's author has not meant.
-    let is_plain = value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
-    if !is_plain || !(1..=TEXT_BYTES_MAX).contains(&value.len()) {
-        return Err(format!("{source} must be 1 to 255 letters, digits, `.`, `_` or `-`"));
     }
-    Ok(value.clone())
 }
 
-fn fill(template: &TargetTemplate, lookup: Lookup<'_>) -> Result<Target, String> {
+/// Whether a value may replace a variable. An empty value, a wildcard or a negation would choose hosts that the job's author has
+/// not meant.
+fn is_plain_value(value: &str) -> bool {
+    (1..=TEXT_BYTES_MAX).contains(&value.len())
+        && value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
+}
+
+fn fill(template: &TargetTemplate, lookup: Lookup<'_>) -> Result<Target, TemplateError> {
     if let Some(node) = &template.node {
         return fill_name(node, lookup).map(Target::Named);
     }
@@ -232,17 +258,17 @@ fn fill(template: &TargetTemplate, lookup: Lookup<'_>) -> Result<Target, String>
     let mut errors = ValidationErrors::default();
     selector.check("", &mut errors);
     match errors.found.pop() {
-        Some((_, why)) => Err(why),
+        Some((_, message)) => Err(TemplateError::InvalidSelector(message)),
         None => Ok(Target::Selected(Box::new(selector))),
     }
 }
 
-fn fill_name(text: &str, lookup: Lookup<'_>) -> Result<Name, String> {
+fn fill_name(text: &str, lookup: Lookup<'_>) -> Result<Name, TemplateError> {
     let filled = fill_text(text, lookup)?;
-    Name::new(filled.as_str()).map_err(|_| format!("`{filled}` is not a valid name"))
+    Name::new(filled.as_str()).map_err(|_| TemplateError::InvalidName { text: filled.clone() })
 }
 
-fn fill_text(text: &str, lookup: Lookup<'_>) -> Result<String, String> {
+fn fill_text(text: &str, lookup: Lookup<'_>) -> Result<String, TemplateError> {
     let mut filled = String::new();
     let mut end = 0;
     for (range, variable) in variables_in(text) {

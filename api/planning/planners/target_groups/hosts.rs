@@ -8,6 +8,7 @@ use rscaler_model::target_groups::{TargetAttributes, Withdrawals, WithdrawnTarge
 use rscaler_model::{Balancer, Registration};
 
 use super::limits::{Sizes, note_owed_capacity};
+use super::target_state::JoinStatus;
 use super::{
     Call, Host, HostPlan, Instance, Lifecycle, Listing, Membership, Observed, Source, TargetState, Want,
     called, history,
@@ -156,22 +157,21 @@ impl<'a> Planner<'a> {
                 let state = listing.ports.get(&port).unwrap_or(&TargetState::Absent);
                 let is_missing = matches!(state, TargetState::Absent | TargetState::Draining);
                 let may_register = is_returning || listing.source == Source::Cluster;
-                match state.why_not_joined(balancer) {
-                    Ok(None) => {}
-                    Ok(_) if is_missing && may_register => {
+                match state.join_status(balancer) {
+                    JoinStatus::Joined => {}
+                    JoinStatus::NotYet(_) if is_missing && may_register => {
                         calls.push(self.register_call(host, listing, port))
                     }
-                    Ok(_) if is_missing => *problem = Some(deregistered_by_others(balancer)),
-                    Ok(why) if matches!(state, TargetState::Failing { .. }) => {
+                    JoinStatus::NotYet(_) if is_missing => *problem = Some(deregistered_by_others(balancer)),
+                    JoinStatus::NotYet(why) if matches!(state, TargetState::Failing { .. }) => {
                         if !has_joined || self.is_passed_over(instance, listing) {
-                            *problem = why;
+                            *problem = Some(why);
                         }
                     }
-                    Ok(_) if has_joined => {}
-                    Ok(_) if may_register => is_waiting = true,
-                    Ok(why) => *problem = why,
-                    Err(_) if listing.source == Source::Former => {}
-                    Err(why) => *problem = Some(why),
+                    JoinStatus::NotYet(_) if has_joined => {}
+                    JoinStatus::NotYet(_) if may_register => is_waiting = true,
+                    JoinStatus::Impossible(_) if listing.source == Source::Former => {}
+                    JoinStatus::NotYet(why) | JoinStatus::Impossible(why) => *problem = Some(why),
                 }
             }
         }
@@ -189,7 +189,7 @@ impl<'a> Planner<'a> {
             }
             is_waiting |= *state != TargetState::Healthy;
             if matches!(state, TargetState::Absent | TargetState::Failing { .. } | TargetState::Unusable(_)) {
-                failure = state.why_not_joined(balancer).unwrap_or_else(Some);
+                failure = state.join_status(balancer).into_reason();
             }
         }
         let attachment = if !calls.is_empty() || is_waiting || failure.is_some() {

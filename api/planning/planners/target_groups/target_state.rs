@@ -25,17 +25,34 @@ pub enum TargetState {
     Undecided(String),
 }
 
+/// Whether a target has joined its load balancer. The texts are reasons for people.
+pub(super) enum JoinStatus {
+    /// The target gets requests.
+    Joined,
+    NotYet(String),
+    /// The target will get no requests unless a person changes the load balancer.
+    Impossible(String),
+}
+
+impl JoinStatus {
+    /// Why the target has not joined. `None` if it has.
+    pub(super) fn into_reason(self) -> Option<String> {
+        match self {
+            JoinStatus::Joined => None,
+            JoinStatus::NotYet(why) | JoinStatus::Impossible(why) => Some(why),
+        }
+    }
+}
+
 impl TargetState {
-    /// `None` if the target gets requests.
-    ///
-    /// # Errors
-    /// Why it never will.
-    pub fn why_not_joined(&self, balancer: &Balancer) -> Result<Option<String>, String> {
+    pub(super) fn join_status(&self, balancer: &Balancer) -> JoinStatus {
         let why = match self {
-            TargetState::Healthy => return Ok(None),
-            TargetState::Deleted => return Err(format!("{} does not exist", called(balancer))),
+            TargetState::Healthy => return JoinStatus::Joined,
+            TargetState::Deleted => {
+                return JoinStatus::Impossible(format!("{} does not exist", called(balancer)));
+            }
             TargetState::Unusable(why) => {
-                return Err(format!(
+                return JoinStatus::Impossible(format!(
                     "{} will send it no requests: {why}. A load balancer must use the group, and have the \
                      zones of all `subnets` enabled",
                     called(balancer)
@@ -45,7 +62,7 @@ impl TargetState {
             TargetState::Draining => "it is still draining",
             TargetState::Failing { why, .. } | TargetState::Out(why) | TargetState::Undecided(why) => why,
         };
-        Ok(Some(format!("{}: {why}", called(balancer))))
+        JoinStatus::NotYet(format!("{}: {why}", called(balancer)))
     }
 
     /// `None` if the target has no requests any more. A read may not show the deregistration yet, so it is not enough that the

@@ -5,6 +5,7 @@ use rscaler_command::Attachment;
 use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{Name, Registration};
 
+use super::target_state::JoinStatus;
 use super::{Call, Host, Instance, Membership, Observed, Source, Want, plan};
 
 pub struct Transition {
@@ -68,7 +69,10 @@ impl Transition {
                 let why = if self.is_leaving() {
                     state.why_not_left(balancer)
                 } else {
-                    state.why_not_joined(balancer)?
+                    match state.join_status(balancer) {
+                        JoinStatus::Impossible(why) => return Err(why),
+                        status => status.into_reason(),
+                    }
                 };
                 first = first.or(why);
             }

@@ -4,23 +4,38 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 
 use super::Node;
 
-/// Explains why a node's host name is invalid and how to correct it.
-pub(crate) fn check(host: &str) -> Result<(), String> {
+/// Why the host name of a node is invalid. Each message says how to correct it.
+#[derive(PartialEq, Eq, Debug, thiserror::Error)]
+pub(crate) enum HostNameError {
+    #[error("write the host name alone, without `{scheme}://`")]
+    HasScheme { scheme: String },
+    #[error("write `{host}` here, and `{user}` into the `user` of the ssh-profile")]
+    HasUser { user: String, host: String },
+    #[error("write `{host}` here, and {port} into `port`")]
+    HasPort { host: String, port: String },
+    #[error("write the address without brackets: `{address}`")]
+    HasBrackets { address: String },
+    #[error("{}", Node::HOSTNAME_NEEDED)]
+    Malformed,
+}
+
+/// Accepts a host name or an IP address, without any other part of a URL.
+pub(crate) fn check(host: &str) -> Result<(), HostNameError> {
     if let Some((scheme, _)) = host.split_once("://") {
-        return Err(format!("write the host name alone, without `{scheme}://`"));
+        return Err(HostNameError::HasScheme { scheme: scheme.to_string() });
     }
     if let Some((user, host)) = host.split_once('@') {
-        return Err(format!("write `{host}` here, and `{user}` into the `user` of the ssh-profile"));
+        return Err(HostNameError::HasUser { user: user.to_string(), host: host.to_string() });
     }
     if let Some((name, port)) = host.rsplit_once(':')
         && (!name.contains(':') || name.ends_with(']'))
         && port.parse::<u16>().is_ok()
     {
         let name = name.trim_matches(['[', ']']);
-        return Err(format!("write `{name}` here, and {port} into `port`"));
+        return Err(HostNameError::HasPort { host: name.to_string(), port: port.to_string() });
     }
     if let Some(inner) = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-        return Err(format!("write the address without brackets: `{inner}`"));
+        return Err(HostNameError::HasBrackets { address: inner.to_string() });
     }
     let is_right = if host.contains(':') {
         let (address, zone) = host.split_once('%').unwrap_or((host, "0"));
@@ -30,7 +45,7 @@ pub(crate) fn check(host: &str) -> Result<(), String> {
     } else {
         is_name(host)
     };
-    if is_right { Ok(()) } else { Err(Node::HOSTNAME_NEEDED.to_string()) }
+    if is_right { Ok(()) } else { Err(HostNameError::Malformed) }
 }
 
 /// A name may end with a dot, which keeps the resolver from trying its search domains.
@@ -71,7 +86,7 @@ mod tests {
             ("-v", "a host name or an IP address is needed"),
             ("größe", "a host name or an IP address is needed"),
         ] {
-            let said = check(host).unwrap_err();
+            let said = check(host).unwrap_err().to_string();
             assert!(said.contains(says), "{host}: {said}");
         }
     }

@@ -55,8 +55,8 @@ impl ObjectContent for Node {
 
     fn check(&self, errors: &mut ValidationErrors) {
         errors.peer_labels(&self.peer_labels);
-        if let Err(why) = host::check(&self.hostname) {
-            errors.fail("/hostname", why);
+        if let Err(error) = host::check(&self.hostname) {
+            errors.fail("/hostname", error.to_string());
         }
         errors.require(self.port != Some(0), "/port", "give a port, 1 to 65535");
     }
