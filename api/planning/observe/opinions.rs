@@ -13,17 +13,17 @@ use rscaler_state::{State, causes, opinions};
 pub type ReadsSite<'a> = &'a dyn Fn(&Name, &Name) -> bool;
 
 /// The routes that concern one peer: those that fail or have opinions, and the sites that it cross-checks.
-pub struct Agenda {
+pub struct RoutesToCheck {
     /// In ascending order.
     pub routes: Vec<Route>,
     peer: PeerId,
-    is_suspect: bool,
+    is_cut_off_elsewhere: bool,
     is_urgent: bool,
 }
 
-impl Agenda {
+impl RoutesToCheck {
     /// Collects the routes for a peer. It reads only the troubled checks, and not all checks of all hosts.
-    pub fn of(state: &State, peer: PeerId) -> Agenda {
+    pub fn of(state: &State, peer: PeerId) -> RoutesToCheck {
         let mut routes: BTreeSet<Route> =
             opinions::of_peer(state, peer).map(|(route, _)| route.clone()).collect();
         for ((host, name), check) in state.troubled_checks_after(None, None) {
@@ -42,10 +42,10 @@ impl Agenda {
         if state.sessions().count() > 1 {
             routes.extend(probed_sites(state));
         }
-        Agenda {
+        RoutesToCheck {
             routes: Vec::from_iter(routes),
             peer,
-            is_suspect: opinions::suspects(state).contains(&peer),
+            is_cut_off_elsewhere: opinions::suspects(state).contains(&peer),
             is_urgent: rscaler_state::has_stuck_message(state),
         }
     }
@@ -64,7 +64,7 @@ impl Agenda {
             is_reader,
             is_contradicted: is_reader
                 && others.any(|witness| opinions::get(state, route, *witness) == Some(Opinion::Reaches)),
-            is_suspect: self.is_suspect && route.counter.is_none(),
+            is_cut_off_elsewhere: self.is_cut_off_elsewhere && route.counter.is_none(),
             is_urgent: self.is_urgent,
             is_voted_on: opinions::vote(state, route).is_some(),
             cross_check_pause: route
@@ -95,18 +95,18 @@ fn probed_sites(state: &State) -> Vec<Route> {
 /// The sites that give some peers an error, while their readings work. Their reader nearly always agrees with the majority, but
 /// a host has only one reader for all its sites.
 pub(crate) fn minority_errors(state: &State) -> Vec<MinorityError> {
-    let is_decided = |route: &&Route| matches!(opinions::vote(state, route), Some(Vote::Up | Vote::Down));
-    let routes =
-        opinions::routes(state).filter(is_decided).filter(|route| status(state, route) == Status::Works);
+    let routes = opinions::routes(state)
+        .filter(|route| matches!(opinions::vote(state, route), Some(Vote::Up | Vote::Down)))
+        .filter(|route| status(state, route) == Status::Works);
     routes.filter_map(|route| minority_error(state, route)).collect()
 }
 
 fn minority_error(state: &State, route: &Route) -> Option<MinorityError> {
     let counter = route.counter.clone()?;
-    let (node, cluster) = if opinions::is_site(state, route) {
-        (None, route.place.clone())
-    } else {
-        (Some(route.place.clone()), state.node(&route.place)?.cluster.clone())
+    let node = (!opinions::is_site(state, route)).then(|| route.place.clone());
+    let cluster = match &node {
+        Some(host) => state.node(host)?.cluster.clone(),
+        None => route.place.clone(),
     };
     let mut statuses = Vec::new();
     for peer in opinions::witnesses(state, route) {
@@ -120,8 +120,8 @@ fn minority_error(state: &State, route: &Route) -> Option<MinorityError> {
 
 /// All views of a peer under one lock, for simulations.
 pub fn observe(state: &State, peer: PeerId, reads_site: ReadsSite<'_>) -> Vec<(Route, View)> {
-    let agenda = Agenda::of(state, peer);
-    agenda.routes.iter().map(|route| (route.clone(), agenda.view(state, route, reads_site))).collect()
+    let to_check = RoutesToCheck::of(state, peer);
+    to_check.routes.iter().map(|route| (route.clone(), to_check.view(state, route, reads_site))).collect()
 }
 
 /// The hosts, and the counters of sites, that other peers read while this one can't reach them.

@@ -41,14 +41,16 @@ pub enum Status {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct View {
     pub status: Status,
+    /// The opinion that this peer has stored.
     pub own: Option<Opinion>,
     /// Whether this peer makes the regular readings.
     pub is_reader: bool,
     /// Whether this peer is the reader, and another peer has succeeded.
     pub is_contradicted: bool,
     /// Whether this is a login, and this peer is already cut off from some host.
-    pub is_suspect: bool,
-    /// Whether a receiver fails too. If a network is the cause of both, a late page must not arrive before the news of its return.
+    pub is_cut_off_elsewhere: bool,
+    /// Whether a receiver fails too. If one network outage causes both failures, the host's return must be noticed quickly. Otherwise
+    /// the delayed message would page somebody for an outage that is over.
     pub is_urgent: bool,
     /// Whether some peer gets an error from this site, so that all answers are counted.
     pub is_voted_on: bool,
@@ -56,8 +58,10 @@ pub struct View {
     pub cross_check_pause: Option<Duration>,
 }
 
+/// What a peer does next about a route.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Duty {
+    /// Does nothing.
     Rest,
     /// Stores this opinion without an attempt. `None` withdraws the peer's opinion.
     Report(Option<Opinion>),
@@ -86,6 +90,7 @@ pub enum Answer {
     Unclear,
 }
 
+/// Decides what a peer does next about a route. The first matching rule applies.
 pub fn duty(view: &View) -> Duty {
     match (view.status, view.own) {
         (Status::Unknown, None) => Duty::Rest,
@@ -98,8 +103,8 @@ pub fn duty(view: &View) -> Duty {
         (Status::Works, Some(Opinion::Reaches)) => Duty::Report(None),
         (Status::Works, Some(_)) | (_, Some(Opinion::CutOff)) => Duty::Try,
         _ if !view.is_reader => Duty::Try,
-        // If a whole network is lost, waiting for a timeout of each host would take minutes.
-        (_, None) if view.is_contradicted && view.is_suspect => Duty::Report(Some(Opinion::CutOff)),
+        // Report without an attempt. If a whole network is lost, waiting for a timeout of each host would take minutes.
+        (_, None) if view.is_contradicted && view.is_cut_off_elsewhere => Duty::Report(Some(Opinion::CutOff)),
         _ if view.is_contradicted => Duty::Try,
         (_, Some(Opinion::Reaches)) => Duty::Report(None),
         (Status::Fails { is_slow: true }, _) => Duty::Retry,
@@ -131,13 +136,15 @@ pub fn conclude(view: &View, answer: Answer) -> Option<Opinion> {
     }
 }
 
-/// For a probe that peers make without SSH: how often the peers that don't read it ask, too.
+/// The pause between cross-checks, in which the peers that don't read a site probe it too. Returns `None` unless the counter is a
+/// probe that peers make without SSH.
 pub fn cross_check_pause(counter: &Counter) -> Option<Duration> {
     matches!(&counter.source, CounterSource::Scrape(scrape) if scrape.probe && scrape.via == Via::Peer)
         .then(|| (counter.interval * CROSS_CHECK_INTERVALS).max(CROSS_CHECK_PAUSE_MIN))
 }
 
-/// The route by which a counter is read on a host. JVMs have their own only if the host has no login that could be tried instead.
+/// The route by which a counter is read on a host. A counter of JVMs has its own route only if the host has no SSH login that other
+/// peers could try instead.
 pub fn route_of(host: &Name, node: &Node, name: &Name, counter: &Counter) -> Option<Route> {
     let counter = match &counter.source {
         CounterSource::Scrape(scrape) if scrape.via == Via::Peer => Some(name.clone()),
@@ -169,6 +176,7 @@ pub fn is_missed(counter: &Counter, failure: FailureKind) -> bool {
     }
 }
 
+/// Whether a reading has failed while it connected or logged in.
 pub fn is_of_login(failure: FailureKind) -> bool {
     matches!(failure, FailureKind::Unreachable | FailureKind::HostKey | FailureKind::Authentication)
 }
@@ -218,7 +226,7 @@ mod tests {
     #[test]
     fn a_peer_makes_no_needless_attempt() {
         let reader = View { status: Status::Fails { is_slow: false }, is_reader: true, ..View::default() };
-        let suspect = View { is_contradicted: true, is_suspect: true, ..reader };
+        let suspect = View { is_contradicted: true, is_cut_off_elsewhere: true, ..reader };
         for (case, view, expected) in [
             ("a healthy host", View { status: Status::Works, ..View::default() }, Duty::Rest),
             ("a deleted host", View { own: Some(CutOff), ..View::default() }, Duty::Report(None)),

@@ -8,14 +8,16 @@ pub(super) fn unfollowed(state: &State) -> Vec<UnfollowedServer> {
     let mut found = Vec::new();
     for (cluster, object) in state.objects_of(Kind::Cluster) {
         for entry in object.spec.get::<Cluster>().into_iter().flat_map(|spec| &spec.services) {
-            let of_entry = |why| UnfollowedServer { cluster: cluster.clone(), entry: entry.clone(), why };
-            found.extend(obstacle(state, cluster, entry).map(of_entry));
+            if let Some(why) = why_unfollowed(state, cluster, entry) {
+                found.push(UnfollowedServer { cluster: cluster.clone(), entry: entry.clone(), why });
+            }
         }
     }
     found
 }
 
-fn obstacle(state: &State, cluster: &Name, entry: &NamedServer) -> Option<Unfollowed> {
+/// Why an entry has no effect, or `None` if it has one.
+fn why_unfollowed(state: &State, cluster: &Name, entry: &NamedServer) -> Option<Unfollowed> {
     let counters = state.counters_of(cluster).map(|(name, _)| name);
     let counters = Vec::from_iter(
         counters.filter(|counter| servers::pack_of(state, counter) == Some(entry.pack.as_str())),

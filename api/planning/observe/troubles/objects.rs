@@ -72,21 +72,24 @@ pub fn follow_state(state: &State, cluster: &Name) -> Option<FollowState> {
     state.spec(Kind::Cluster, cluster)?.get::<Cluster>().filter(|spec| spec.follows())?;
     let report = state.follow_report(cluster).cloned().unwrap_or_default();
     // Since the reading, people may have deleted hosts, moved them, or taken them from the inventory.
-    let is_left = |host: &&Name| {
-        state.object(Kind::Node, host).is_some_and(|object| {
-            object.meta.labels.contains_key(FollowedInventory::HOST)
-                && object.spec.get::<Node>().is_some_and(|node| node.cluster == *cluster)
-        })
-    };
-    let missing: Vec<Name> = report.missing.iter().filter(is_left).cloned().collect();
-    let is_doubt_current = !missing.is_empty() || report.listed == Some(0);
+    let missing: Vec<Name> =
+        report.missing.iter().filter(|host| is_inventory_host_of(state, host, cluster)).cloned().collect();
+    let is_warning_current = !missing.is_empty() || report.listed == Some(0);
     Some(FollowState {
         listed: report.listed,
         failure: report.failure.clone(),
-        doubt: if is_doubt_current { report.doubt.clone() } else { None },
+        doubt: if is_warning_current { report.doubt.clone() } else { None },
         missing,
         refused: report.refused.clone(),
         remarks: report.remarks.clone(),
+    })
+}
+
+/// Whether a host exists, is in this cluster, and is managed by an inventory.
+fn is_inventory_host_of(state: &State, host: &Name, cluster: &Name) -> bool {
+    state.object(Kind::Node, host).is_some_and(|object| {
+        object.meta.labels.contains_key(FollowedInventory::HOST)
+            && object.spec.get::<Node>().is_some_and(|node| node.cluster == *cluster)
     })
 }
 

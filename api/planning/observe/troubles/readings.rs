@@ -90,7 +90,8 @@ fn failing_on_hosts(state: &State) -> Vec<HostReading> {
         if !status.has_failed(now) && status.plugin_alert(counter).is_none() {
             return None;
         }
-        // A job restarts the hosts that it drains, and waits for them itself. A large batch must not use up `FAILING_MAX`.
+        // Skip the hosts that a job has drained: the job restarts them and waits for them itself, and a large batch must not use up
+        // `FAILING_MAX`.
         if state.turn_of(host).is_some() && !state.is_in_service(host) {
             return None;
         }
@@ -106,7 +107,7 @@ fn failing_on_hosts(state: &State) -> Vec<HostReading> {
             servers: failing_servers(state, host, name, counter),
         })
     });
-    // The hosts behind a dead jump host must not crowd out that host, or a failure elsewhere.
+    // Hosts behind a failing jump host come last, so that the limit does not cut off the jump host itself or an unrelated failure.
     let mut found = Vec::new();
     let mut behind_jumps = Vec::new();
     for reading in readings.take(SCANNED_MAX) {
@@ -178,9 +179,8 @@ fn reported(
 fn certificate(state: &State, counter: &Name, id: SeriesId) -> Option<Certificate> {
     let store = state.series();
     let key = store.key(id)?.parts();
-    let label =
-        |wanted: &str| key.labels().find(|(label, _)| *label == wanted).map_or("", |(_, value)| value);
-    if label(NAME) != DAYS_LEFT || !state.is_unmeasured(id) {
+    let metric = key.labels().find(|(label, _)| *label == NAME).map_or("", |(_, value)| value);
+    if metric != DAYS_LEFT || !state.is_unmeasured(id) {
         return None;
     }
     let (_, mut days_left) = store.latest(id)?;

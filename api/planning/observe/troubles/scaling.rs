@@ -20,7 +20,7 @@ pub(super) fn observe_all(handle: &Handle) -> Vec<Cluster> {
     for name in &names {
         handle.read(|state| {
             if state.is_managed(name)
-                || state.nodes_of(name).any(|node| stranding(&state.absences(node)).is_some())
+                || state.nodes_of(name).any(|node| stranded_by(&state.absences(node)).is_some())
             {
                 clusters.push(observe(state, name));
             }
@@ -48,7 +48,7 @@ fn has_failing_reading(state: &State, node: &Name) -> bool {
     state.troubled_checks_after(Some(node), None).any(|(_, check)| check.failure.is_some())
 }
 
-fn stranding(absences: &[Absence<'_>]) -> Option<(RunId, Name)> {
+fn stranded_by(absences: &[Absence<'_>]) -> Option<(RunId, Name)> {
     absences.iter().find_map(|absence| match absence {
         Absence::Stranded(run, job) => Some((*run, Name::clone(job))),
         _ => None,
@@ -80,7 +80,7 @@ fn hosts(state: &State, cluster: &Name) -> Vec<Host> {
             awaits_healthy_reading: absences
                 .iter()
                 .any(|absence| matches!(absence, Absence::Unhealthy | Absence::Silent | Absence::Unproven)),
-            stranded_by: stranding(&absences),
+            stranded_by: stranded_by(&absences),
             is_outdated: outdated.is_some(),
             release_failure: outdated.flatten().map(str::to_string),
         });
@@ -135,7 +135,7 @@ fn service(state: &State, cluster: &Name) -> Service {
             }
         }
         for (&purpose, metric) in &readings.unmatched {
-            // Ignore the `signs` of a health check, because it has some even if its metric is mistyped.
+            // Ignore the freshness (`signs`) of a health check, because it is recorded even if the metric is mistyped.
             let is_measured =
                 purpose != rscaler_model::Purpose::Unhealthy && readings.signs.contains_key(&purpose);
             service.unmatched_expressions.push(UnmatchedExpression {

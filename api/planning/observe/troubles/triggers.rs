@@ -11,16 +11,16 @@ pub(super) fn observe(state: &State) -> Triggers {
     let unmatched = triggers.filter(|name| {
         state.blind_since(name).is_some() && state.current_incidents_of(name).next().is_some()
     });
-    let receivers = state.delivery_troubles().into_iter().map(|(name, trouble)| FailingReceiver {
+    let receivers = state.delivery_troubles().into_iter().map(|(name, failure)| FailingReceiver {
         name,
-        since: trouble.since,
-        why: trouble.reason,
-        run: trouble.run,
-        has_run_failed: trouble
+        since: failure.since,
+        why: failure.reason,
+        run: failure.run,
+        has_run_failed: failure
             .run
             .and_then(|run| state.run(run))
             .is_some_and(|run| run.state == RunState::Failed),
-        waiting: trouble.waiting,
+        waiting: failure.waiting,
     });
     Triggers {
         unrouted: unrouted(state),

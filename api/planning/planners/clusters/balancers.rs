@@ -29,7 +29,7 @@ const BOOT_TOLERANCE_MS: u64 = 5000;
 /// The most concurrent drain runs of one balancer. More would use up the host's SSH sessions, and so delay the next list.
 const DRAIN_RUNS_MAX: usize = 2;
 
-/// Returns nothing if each balancer has the members, or is busy.
+/// Returns `None` if each balancer has the present list, or has an open run.
 pub fn plan(cluster: &Cluster) -> Option<PlannedChange> {
     let observed = &cluster.balancers;
     // Plan nothing while a run of the earlier rscaler version is open, because it could overwrite a newer list.
@@ -39,7 +39,7 @@ pub fn plan(cluster: &Cluster) -> Option<PlannedChange> {
     {
         return None;
     }
-    let wanted = group(observed);
+    let wanted = group_entries(observed);
     let mut obsolete: Vec<&BalancerRecord> = observed.records.iter().map(|record| &**record).collect();
     obsolete.retain(|record| wanted.iter().all(|balancer| balancer.id != record.id));
 
@@ -47,12 +47,12 @@ pub fn plan(cluster: &Cluster) -> Option<PlannedChange> {
     let mut is_any_waiting = false;
     for balancer in &wanted {
         if let Some(record) = observed.records.iter().find(|record| record.id == balancer.id) {
-            let own = [update(cluster, balancer, record), drain(cluster, balancer, record)];
+            let own = [plan_list(cluster, balancer, record), plan_drain(cluster, balancer, record)];
             changes.extend(own.into_iter().flatten().map(|change| (balancer.id.clone(), change)));
         } else if obsolete.iter().any(|old| old.run.is_some() && may_overlap(&old.id, &balancer.id)) {
             is_any_waiting = true;
         } else {
-            changes.push((balancer.id.clone(), introduce(observed, balancer)));
+            changes.push((balancer.id.clone(), plan_first_list(observed, balancer)));
         }
     }
     // An obsolete record protects the hosts that it lists until its successors have records.
@@ -78,7 +78,7 @@ fn are_hosts_unknown(cluster: &Cluster) -> bool {
     observed.awaits_renamed_hosts || has_none && observed.records.is_empty()
 }
 
-/// The entries that share a run, by their positions.
+/// The entries of the cluster's `balancers` that share a run, by their positions.
 struct Balancer<'a> {
     id: BalancerId,
     entries: BTreeMap<u32, &'a Entry>,
@@ -102,7 +102,7 @@ impl Balancer<'_> {
         self.entries.iter().filter(|(_, entry)| has_phases(entry)).map(|(position, _)| *position).collect()
     }
 
-    fn tell(&self, baseline: Baseline, reason: TellReason) -> BalancerChange {
+    fn send_list(&self, baseline: Baseline, reason: TellReason) -> BalancerChange {
         let entries = self.entries.keys().copied().collect();
         BalancerChange::Tell { entries, phased: self.phased(), baseline, reason }
     }
@@ -114,7 +114,8 @@ fn has_phases(entry: &Entry) -> bool {
         && entry.step.options.when.is_forward()
 }
 
-fn group(observed: &Balancers) -> Vec<Balancer<'_>> {
+/// Groups the entries into balancers that can be updated independently of each other.
+fn group_entries(observed: &Balancers) -> Vec<Balancer<'_>> {
     let entries = (0..).zip(&observed.entries);
     if has_dependent_targets(&observed.entries) {
         return vec![Balancer { id: BalancerId::All, entries: entries.collect() }];
@@ -186,21 +187,23 @@ fn may_overlap(one: &BalancerId, other: &BalancerId) -> bool {
     !matches!((one, other), (BalancerId::Host(_), BalancerId::Host(_)))
 }
 
-fn introduce(observed: &Balancers, balancer: &Balancer<'_>) -> BalancerChange {
+/// The change for a balancer that has no record yet. It gets the list, unless an earlier version of rscaler has already sent it.
+fn plan_first_list(observed: &Balancers, balancer: &Balancer<'_>) -> BalancerChange {
     let baseline = present_baseline(observed, balancer, &Baseline::default());
     if observed.handover == Some(Handover::Current) {
         return BalancerChange::Note(baseline);
     }
-    balancer.tell(baseline, TellReason::New)
+    balancer.send_list(baseline, TellReason::New)
 }
 
-fn update(cluster: &Cluster, balancer: &Balancer<'_>, record: &BalancerRecord) -> Option<BalancerChange> {
+/// Sends the list if that is due, or else records a changed baseline. Does nothing while a run is open.
+fn plan_list(cluster: &Cluster, balancer: &Balancer<'_>, record: &BalancerRecord) -> Option<BalancerChange> {
     if record.run.is_some() {
         return None;
     }
     let mut baseline = present_baseline(&cluster.balancers, balancer, &record.baseline);
-    if let Some(reason) = reason_to_tell(cluster, record, &baseline) {
-        return Some(balancer.tell(baseline, reason));
+    if let Some(reason) = reason_to_send_list(cluster, record, &baseline) {
+        return Some(balancer.send_list(baseline, reason));
     }
     match readings_match(balancer, record) {
         Some(true) => {
@@ -209,13 +212,14 @@ fn update(cluster: &Cluster, balancer: &Balancer<'_>, record: &BalancerRecord) -
         }
         Some(false) if is_correction_due(cluster, record) => {
             baseline.corrections = baseline.corrections.saturating_add(1);
-            return Some(balancer.tell(baseline, TellReason::Differs));
+            return Some(balancer.send_list(baseline, TellReason::Differs));
         }
         Some(false) | None => {}
     }
     (baseline != record.baseline).then_some(BalancerChange::Note(baseline))
 }
 
+/// Describes the balancer's configuration and hosts as they are now. A difference from the stored baseline may require a new list.
 fn present_baseline(observed: &Balancers, balancer: &Balancer<'_>, before: &Baseline) -> Baseline {
     let mut digests: Vec<&[u8]> = Vec::new();
     let mut hosts = BTreeMap::new();
@@ -243,7 +247,7 @@ fn has_rebooted(before: &BalancerHost, now: &BalancerHost) -> bool {
     before.booted.zip(now.booted).is_some_and(|(before, now)| before.0.abs_diff(now.0) > BOOT_TOLERANCE_MS)
 }
 
-fn reason_to_tell(cluster: &Cluster, record: &BalancerRecord, present: &Baseline) -> Option<TellReason> {
+fn reason_to_send_list(cluster: &Cluster, record: &BalancerRecord, present: &Baseline) -> Option<TellReason> {
     if record.baseline.configuration.is_none() {
         return Some(TellReason::Restored);
     }
@@ -297,7 +301,8 @@ fn is_correction_due(cluster: &Cluster, record: &BalancerRecord) -> bool {
     corrections == 0 || has_matched && cluster.now.since(record.since) >= pause
 }
 
-fn drain(cluster: &Cluster, balancer: &Balancer<'_>, record: &BalancerRecord) -> Option<BalancerChange> {
+/// Starts a run that waits for the old requests of hosts that have left the list, if one is needed and allowed.
+fn plan_drain(cluster: &Cluster, balancer: &Balancer<'_>, record: &BalancerRecord) -> Option<BalancerChange> {
     let is_needed = record.draining.values().any(Option::is_none);
     let may_begin = record.drain_runs.len() < DRAIN_RUNS_MAX
         && record.drain_failure.as_ref().is_none_or(|failure| is_retry_due(cluster, failure));

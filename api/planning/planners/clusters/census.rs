@@ -7,13 +7,15 @@ use rscaler_model::{ReplaceReason, RunId};
 use super::health::has_never_passed;
 use super::memory::Memory;
 
+/// The counts from which launches, marks and removals are planned.
 pub(super) struct Census<'a> {
     pub(super) cluster: &'a Cluster,
     pub(super) policy: &'a Policy,
     pub(super) desired: usize,
+    /// How many hosts are set up and count towards `desired`.
     pub(super) capacity: usize,
-    /// The machines that are being set up, and are meant to stay.
-    pub(super) coming: usize,
+    /// How many machines are being set up, and have no mark.
+    pub(super) launching: usize,
 }
 
 impl<'a> Census<'a> {
@@ -24,7 +26,7 @@ impl<'a> Census<'a> {
             policy,
             desired: policy.scaling.desired as usize,
             capacity: hosts.iter().filter(|host| host.is_capacity).count(),
-            coming: hosts.iter().filter(|host| host.is_coming() && host.mark().is_none()).count(),
+            launching: hosts.iter().filter(|host| host.is_coming() && host.mark().is_none()).count(),
         }
     }
 
@@ -36,12 +38,13 @@ impl<'a> Census<'a> {
         self.cluster.hosts.iter().filter(|host| matches(host)).count()
     }
 
+    /// The size that the cluster will have once its launches and removals have ended.
     pub(super) fn staying(&self) -> usize {
-        self.capacity + self.coming
+        self.capacity + self.launching
     }
 
-    /// Whether a machine is broken, and gets no successor for now.
-    pub(super) fn is_deferred(&self, host: &Host) -> bool {
+    /// Whether a machine is broken, but gets no successor yet: it has a shared fault, or it has not been marked so far.
+    pub(super) fn is_replacement_deferred(&self, host: &Host) -> bool {
         let is_silent =
             matches!(host.health.health_gate, Some((HealthGate::Silent | HealthGate::Returning, _)));
         let awaits_mark = host.mark().is_none() && host.verdict.is_broken() && !is_silent;
@@ -64,14 +67,14 @@ impl<'a> Census<'a> {
 
     /// How many machines the cluster lacks. During a shared fault it gets one more, which shows whether new machines work.
     pub(super) fn missing(&self) -> usize {
-        let present = self.staying() + self.count(|host| self.is_deferred(host));
-        let missing = (self.desired + usize::from(self.wants_trial())).saturating_sub(present);
-        missing.max(usize::from(self.wants_trial() && self.staying() == 0))
+        let present = self.staying() + self.count(|host| self.is_replacement_deferred(host));
+        let missing = (self.desired + usize::from(self.wants_trial_machine())).saturating_sub(present);
+        missing.max(usize::from(self.wants_trial_machine() && self.staying() == 0))
     }
 
     /// Whether to launch one extra machine during a shared fault. There is no such trial if hosts keep failing because the load needs
     /// more than the cluster may have: the extra machine would cure them, be removed as surplus, and be launched again.
-    fn wants_trial(&self) -> bool {
+    fn wants_trial_machine(&self) -> bool {
         let failed = self.select(|host| self.has_shared_fault(host));
         let is_peak = self.policy.demand.is_some_and(|demand| demand as usize > self.desired);
         let is_too_small = is_peak && failed.iter().any(|host| Memory::of(host).relapses() > 0);
@@ -79,7 +82,7 @@ impl<'a> Census<'a> {
     }
 
     /// How many more machines may be launched. Failed machines and their successors may exceed `max` by half.
-    pub(super) fn room(&self) -> usize {
+    pub(super) fn launches_left(&self) -> usize {
         let max = self.policy.max as usize;
         let failed = self.count(|host| {
             let is_failed = host.verdict.is_broken() || has_fault_mark(host);
@@ -102,7 +105,7 @@ impl<'a> Census<'a> {
     }
 }
 
-/// Whether a host has a machine in service that neither a person nor a job holds.
+/// Whether scaling may replace a host: it is a machine in service, and is not protected, cordoned or in the batch of a job.
 pub(super) fn is_replaceable(host: &Host) -> bool {
     let orders = host.orders;
     host.machine.is_some()
@@ -117,7 +120,7 @@ pub(super) fn has_fault_mark(host: &Host) -> bool {
     )
 }
 
-/// Sorts machines from the oldest to the newest.
+/// A key that sorts machines from the oldest to the newest.
 pub(super) fn launch_order(host: &Host) -> Option<RunId> {
     host.machine.as_ref().map(|machine| machine.made_by)
 }

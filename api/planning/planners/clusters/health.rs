@@ -21,14 +21,16 @@ use super::memory::Memory;
 use super::placement::Rule;
 use super::{HOSTS_MAX, guard};
 
-/// A host that has served without a fault for this long starts with a clean record.
-const FORGIVEN_AFTER: Duration = Duration::from_secs(600);
+/// If a host has served without a fault for this long, its earlier failures are forgotten.
+const FAILURES_FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
 /// The time that an application gets to start after a cordon or a drain, unless the warm-up is longer.
-const RETURNS_WITHIN: Duration = Duration::from_secs(600);
+const START_TIMEOUT: Duration = Duration::from_secs(600);
 /// A host stays out for twice `unhealthy_for` after its first relapse, and at least this long. Each further relapse doubles the time.
 const BACK_OFF_MIN: Duration = Duration::from_secs(10);
+/// The upper limit of that back-off, and of the guard's grace period.
 pub(super) const WAIT_MAX: Duration = Duration::from_secs(1800);
 
+/// What the last readings show about a host.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Condition {
     Healthy,
@@ -77,42 +79,45 @@ impl Judgement<'_> {
 
 /// Judges all hosts that are set up.
 pub(super) fn judge(cluster: &Cluster) -> Vec<Judgement<'_>> {
-    let has_witness = has_witness(cluster);
+    let can_blame_silence_on_host = can_blame_silence_on_host(cluster);
     // If the provider reports that all machines fail, the report may be wrong, and no other host could take the requests.
-    let has_survivor =
+    let has_running_host =
         cluster.policy.is_some() && cluster.hosts.iter().any(|host| is_judged(host) && !is_stopped(host));
-    let mut all = Vec::with_capacity(cluster.hosts.len());
+    let mut judgements = Vec::with_capacity(cluster.hosts.len());
     for host in cluster.hosts.iter().filter(|host| host.is_set_up()) {
-        let mut judged =
+        let mut judgement =
             Judgement { host, health: host.health, memory: Memory::of(host), rule: Rule::InService };
-        note_silence(cluster, &mut judged, has_witness);
-        judged.health.notes.is_dead =
-            is_lost(cluster, &judged) || has_survivor && is_judged(host) && is_stopped(host);
+        note_silence(cluster, &mut judgement, can_blame_silence_on_host);
+        judgement.health.notes.is_dead = is_unreachable_too_long(cluster, &judgement)
+            || has_running_host && is_judged(host) && is_stopped(host);
         match &cluster.check {
-            Some(check) => apply_check(cluster, check, &mut judged),
-            None => await_answer(cluster, &mut judged),
+            Some(check) => apply_check(cluster, check, &mut judgement),
+            None => judge_without_check(cluster, &mut judgement),
         }
-        all.push(judged);
+        judgements.push(judgement);
     }
-    guard::decide(cluster, &mut all);
-    all
+    guard::decide(cluster, &mut judgements);
+    judgements
 }
 
 /// The changes that store the judgements.
-pub(super) fn plan(cluster: &Cluster, all: &[Judgement<'_>]) -> Vec<ClusterChange> {
-    let changed = all.iter().map(|judged| changes(cluster, judged)).filter(|changes| !changes.is_empty());
+pub(super) fn plan(cluster: &Cluster, judgements: &[Judgement<'_>]) -> Vec<ClusterChange> {
+    let changed = judgements
+        .iter()
+        .map(|judgement| changes_of_host(cluster, judgement))
+        .filter(|changes| !changes.is_empty());
     let mut planned = Vec::from_iter(changed.take(HOSTS_MAX).flatten());
     // Clear the launch failures if a host recovers after all hosts have failed. The trial machines had the same fault, so their failure
     // says nothing about the next launch.
     let has_failed_launches = cluster.policy.as_ref().is_some_and(|policy| policy.scaling.failures > 0);
-    if has_failed_launches && all.iter().any(recovers) && do_all_fail(cluster) {
+    if has_failed_launches && judgements.iter().any(recovers) && are_all_failing(cluster) {
         planned.push(ClusterChange::NoteLaunch(None));
     }
     planned
 }
 
-fn recovers(judged: &Judgement<'_>) -> bool {
-    judged.host.health.failing_since.is_some() && judged.health.failing_since.is_none()
+fn recovers(judgement: &Judgement<'_>) -> bool {
+    judgement.host.health.failing_since.is_some() && judgement.health.failing_since.is_none()
 }
 
 /// Whether a host's readings count towards its health. They don't while a person or a job works on the host.
@@ -121,7 +126,7 @@ pub(super) fn is_judged(host: &Host) -> bool {
 }
 
 /// Whether several hosts fail and none is known to work. The cause is then probably something that they share, or the check.
-pub(super) fn do_all_fail(cluster: &Cluster) -> bool {
+pub(super) fn are_all_failing(cluster: &Cluster) -> bool {
     let mut failing = 0;
     for host in cluster.hosts.iter().filter(|host| is_judged(host)) {
         if host.health.failing_since.is_some() || host.verdict == Verdict::Rejected {
@@ -143,8 +148,9 @@ pub(super) fn has_never_passed(cluster: &Cluster, host: &Host, memory: Memory) -
     is_unproven(cluster, host) && memory.recovered_at.is_none()
 }
 
+/// Whether the health check has a current reading of a host.
 pub(super) fn is_read(host: &Host) -> bool {
-    // Only some hosts have a `sign`. Any other host counts as read unless it is silent.
+    // Only some hosts have a `Sign`, which holds the freshness of their readings. Any other host counts as read unless it is silent.
     host.readings.sign.map_or(!host.readings.is_silent, |sign| sign.measured().is_some())
 }
 
@@ -155,32 +161,32 @@ fn is_silent(host: &Host) -> bool {
 
 /// Whether a host's silence can be blamed on that host: some host answers, or there is only one. If none of several hosts answers, it is
 /// probably the control plane that is cut off.
-fn has_witness(cluster: &Cluster) -> bool {
+fn can_blame_silence_on_host(cluster: &Cluster) -> bool {
     let hosts = cluster.hosts.iter().filter(|host| host.is_set_up() && !host.orders.is_cordoned);
     hosts.count() == 1 || cluster.hosts.iter().any(|host| host.readings.is_reached)
 }
 
 /// Records since when a host has not answered. The time runs only while another host answers, so after a network partition each host gets
 /// the full time to answer again.
-fn note_silence(cluster: &Cluster, judged: &mut Judgement<'_>, has_witness: bool) {
-    let host = judged.host;
+fn note_silence(cluster: &Cluster, judgement: &mut Judgement<'_>, can_blame_silence_on_host: bool) {
+    let host = judgement.host;
     let is_unreachable = host.machine.as_ref().is_some_and(|machine| machine.unreachable.is_some());
-    if has_witness && is_judged(host) && (is_unreachable || is_silent(host)) {
-        judged.memory.silent_since.get_or_insert(cluster.now);
+    if can_blame_silence_on_host && is_judged(host) && (is_unreachable || is_silent(host)) {
+        judgement.memory.silent_since.get_or_insert(cluster.now);
     } else {
-        judged.memory.silent_since = None;
+        judgement.memory.silent_since = None;
     }
 }
 
 /// Whether a machine has been unreachable for `replace_unreachable`, from as many peers as can try.
-fn is_lost(cluster: &Cluster, judged: &Judgement<'_>) -> bool {
+fn is_unreachable_too_long(cluster: &Cluster, judgement: &Judgement<'_>) -> bool {
     let Some(limit) = cluster.policy.as_ref().and_then(|policy| policy.replace_unreachable) else {
         return false;
     };
-    let unreachable_since = judged.host.machine.as_ref().and_then(|machine| machine.unreachable);
-    has_lasted(cluster, judged.memory.silent_since, limit)
+    let unreachable_since = judgement.host.machine.as_ref().and_then(|machine| machine.unreachable);
+    has_lasted(cluster, judgement.memory.silent_since, limit)
         && has_lasted(cluster, unreachable_since, limit)
-        && judged.host.readings.is_outage_confirmed
+        && judgement.host.readings.is_outage_confirmed
 }
 
 /// Whether the provider reports that a machine does not work, and no peer reaches it.
@@ -192,63 +198,65 @@ pub(super) fn has_lasted(cluster: &Cluster, since: Option<Timestamp>, length: Du
     since.is_some_and(|since| cluster.now.since(since) >= length)
 }
 
-/// Without a health check, a host that is out of the balancers joins them only if it answers. A job has just logged in to its batch.
-fn await_answer(cluster: &Cluster, judged: &mut Judgement<'_>) {
-    let host = judged.host;
+/// Judges a host in a cluster without a health check: a host that is out of the balancers joins them only if it answers. The hosts
+/// of a job are exempt, because the job has just logged in to them.
+fn judge_without_check(cluster: &Cluster, judgement: &mut Judgement<'_>) {
+    let host = judgement.host;
     let is_held_by_job = host.orders.is_in_batch || host.orders.is_stranded;
-    if is_judged(host) && !is_held_by_job && is_silent(host) && judged.memory.out_since.is_some() {
-        judged.health.health_gate.get_or_insert((HealthGate::Returning, cluster.now));
+    if is_judged(host) && !is_held_by_job && is_silent(host) && judgement.memory.out_since.is_some() {
+        judgement.health.health_gate.get_or_insert((HealthGate::Returning, cluster.now));
     } else {
-        judged.health.health_gate = None;
+        judgement.health.health_gate = None;
     }
-    judged.health.notes.last_check = None;
+    judgement.health.notes.last_check = None;
 }
 
-fn apply_check(cluster: &Cluster, check: &HealthCheck, judged: &mut Judgement<'_>) {
-    let host = judged.host;
-    let Some(at) = check.evaluated_at.filter(|at| covers(host, *at)) else { return };
-    let result = result(cluster, check, judged, at);
-    let is_warm = host.machine.as_ref().is_none_or(|machine| at.since(machine.since) >= check.warm_up);
-    let health = &mut judged.health;
+/// Updates a host's health from the last evaluation of the health check.
+fn apply_check(cluster: &Cluster, check: &HealthCheck, judgement: &mut Judgement<'_>) {
+    let host = judgement.host;
+    let Some(at) = check.evaluated_at.filter(|at| is_evaluation_about(host, *at)) else { return };
+    let result = check_result(cluster, check, judgement, at);
+    let is_warmed_up = host.machine.as_ref().is_none_or(|machine| at.since(machine.since) >= check.warm_up);
+    let health = &mut judgement.health;
     health.notes.last_check = result;
     if result == Some(CheckResult::Passed) {
         health.is_unhealthy = false;
-        if health.failing_since.take().is_some() || has_never_passed(cluster, host, judged.memory) {
-            judged.memory.recovered_at = Some(cluster.now);
+        if health.failing_since.take().is_some() || has_never_passed(cluster, host, judgement.memory) {
+            judgement.memory.recovered_at = Some(cluster.now);
         }
-        health.is_proven |= is_warm && host.machine.is_some();
-        if is_warm || health.is_proven {
+        health.is_proven |= is_warmed_up && host.machine.is_some();
+        if is_warmed_up || health.is_proven {
             health.notes.last_check = None;
         }
     }
     if !is_judged(host) {
-        // The person or the job may repair the host.
-        judged.memory.failures = 0;
+        // Forget the failures, because the person or the job that works on the host may repair it.
+        judgement.memory.failures = 0;
         return;
     }
-    if result == Some(CheckResult::Failed) && is_warm {
+    if result == Some(CheckResult::Failed) && is_warmed_up {
         health.is_unhealthy = at.since(*health.failing_since.get_or_insert(at)) >= check.unhealthy_for;
     }
     if check.is_enforced {
-        update_service(cluster, check, judged, result);
+        update_service(cluster, check, judgement, result);
     }
 }
 
 /// Whether the evaluation at `at` applies to this host. One from before the host's set-up or return is about another machine of that
 /// name, or about another version.
-fn covers(host: &Host, at: Timestamp) -> bool {
+fn is_evaluation_about(host: &Host, at: Timestamp) -> bool {
     let is_early = matches!(host.health.health_gate, Some((HealthGate::New | HealthGate::Returning, since)) if at <= since);
     !is_early && host.machine.as_ref().is_none_or(|machine| machine.since < at)
 }
 
 /// Returns the result of the health check for a host, or `None` if nothing indicates that the host should have a series.
-fn result(
+fn check_result(
     cluster: &Cluster,
     check: &HealthCheck,
-    judged: &Judgement<'_>,
+    judgement: &Judgement<'_>,
     at: Timestamp,
 ) -> Option<CheckResult> {
-    let host = judged.host;
+    let host = judgement.host;
     if host.readings.is_named {
         return Some(CheckResult::Failed);
     }
@@ -256,11 +264,11 @@ fn result(
     if is_read(host) {
         return Some(CheckResult::Passed);
     }
-    // Scaling must replace a machine whose application does not start.
+    // A missing reading counts as a failure once it is due, so that scaling replaces a machine whose application does not start.
     let is_due = match host.health.health_gate {
-        Some((HealthGate::New, _)) => !is_found_but_locked(host),
+        Some((HealthGate::New, _)) => !refuses_login_after_restore(host),
         Some((HealthGate::Returning, since)) => {
-            !host.orders.awaits_job() && at.since(since) >= RETURNS_WITHIN.max(check.warm_up)
+            !host.orders.awaits_job() && at.since(since) >= START_TIMEOUT.max(check.warm_up)
         }
         _ => is_unproven(cluster, host),
     };
@@ -272,53 +280,53 @@ fn result(
 fn update_service(
     cluster: &Cluster,
     check: &HealthCheck,
-    judged: &mut Judgement<'_>,
+    judgement: &mut Judgement<'_>,
     result: Option<CheckResult>,
 ) {
-    let host = judged.host;
+    let host = judgement.host;
     let now = cluster.now;
-    let health_gate = judged.health.health_gate;
+    let health_gate = judgement.health.health_gate;
     let read_at = host.readings.sign.and_then(Sign::measured);
     match (health_gate, result) {
         (Some((HealthGate::Unhealthy, _)), _)
-            if judged.health.is_unhealthy || backs_off(cluster, check, judged.memory) => {}
-        _ if judged.health.is_unhealthy => {
-            judged.health.health_gate = Some((HealthGate::Unhealthy, now));
-            judged.memory.failures = judged.memory.failures.saturating_add(1);
+            if judgement.health.is_unhealthy || is_backing_off(cluster, check, judgement.memory) => {}
+        _ if judgement.health.is_unhealthy => {
+            judgement.health.health_gate = Some((HealthGate::Unhealthy, now));
+            judgement.memory.failures = judgement.memory.failures.saturating_add(1);
         }
         (Some((HealthGate::Returning, since)), _) if read_at <= Some(since) => {}
-        (Some(_), Some(CheckResult::Passed)) => judged.admit(now),
-        (Some((HealthGate::New, _)), Some(CheckResult::Unreadable)) if is_found_but_locked(host) => {
-            judged.admit(now)
+        (Some(_), Some(CheckResult::Passed)) => judgement.admit(now),
+        (Some((HealthGate::New, _)), Some(CheckResult::Unreadable)) if refuses_login_after_restore(host) => {
+            judgement.admit(now)
         }
-        (None, _) if is_silent(host) && judged.memory.out_since.is_some() => {
-            judged.health.health_gate = Some((HealthGate::Returning, now));
+        (None, _) if is_silent(host) && judgement.memory.out_since.is_some() => {
+            judgement.health.health_gate = Some((HealthGate::Returning, now));
         }
         (None | Some((HealthGate::New, _)), Some(CheckResult::Unreadable))
-            if is_silent(host) && has_lasted(cluster, judged.memory.silent_since, check.unhealthy_for) =>
+            if is_silent(host) && has_lasted(cluster, judgement.memory.silent_since, check.unhealthy_for) =>
         {
-            judged.health.health_gate = Some((HealthGate::Silent, now));
+            judgement.health.health_gate = Some((HealthGate::Silent, now));
         }
         // The series of a new host may only begin with its first requests.
         (Some((HealthGate::New, since)), None)
             if now.since(since) >= check.warm_up.max(check.unhealthy_for)
-                && judged.health.failing_since.is_none() =>
+                && judgement.health.failing_since.is_none() =>
         {
-            judged.admit(now);
+            judgement.admit(now);
         }
         (None, _)
-            if judged.condition() == Condition::Healthy
-                && has_lasted(cluster, judged.memory.recovered_at, FORGIVEN_AFTER) =>
+            if judgement.condition() == Condition::Healthy
+                && has_lasted(cluster, judgement.memory.recovered_at, FAILURES_FORGOTTEN_AFTER) =>
         {
-            judged.memory = Memory::default();
+            judgement.memory = Memory::default();
         }
         _ => {}
     }
 }
 
-/// Whether a machine has served the control plane of a backup, and this one can't log in to it. That says nothing about its
-/// application: its host key, or the key for the login, may be newer than the backup.
-fn is_found_but_locked(host: &Host) -> bool {
+/// Whether a machine was healthy before a restore, and refuses the logins of the restored control plane. That says nothing about
+/// its application: its host key, or the key for the login, may be newer than the backup.
+fn refuses_login_after_restore(host: &Host) -> bool {
     host.health.is_proven
         && host.health.failing_since.is_none()
         && host.readings.sign == Some(Sign::Silent)
@@ -327,16 +335,18 @@ fn is_found_but_locked(host: &Host) -> bool {
 
 /// Whether a host that has failed repeatedly must still stay out. A passed check is not enough, because a host that fails only under
 /// traffic passes as soon as it is out.
-fn backs_off(cluster: &Cluster, check: &HealthCheck, memory: Memory) -> bool {
+fn is_backing_off(cluster: &Cluster, check: &HealthCheck, memory: Memory) -> bool {
     let pause = backoff::pause(memory.relapses(), (check.unhealthy_for * 2).max(BACK_OFF_MIN), WAIT_MAX);
     memory.relapses() > 0 && memory.out_since.is_some_and(|since| cluster.now.since(since) < pause)
 }
 
-fn changes(cluster: &Cluster, judged: &Judgement<'_>) -> Vec<ClusterChange> {
-    let Judgement { host, memory, .. } = *judged;
+/// The changes that store one judgement, and the events that it causes.
+fn changes_of_host(cluster: &Cluster, judgement: &Judgement<'_>) -> Vec<ClusterChange> {
+    let Judgement { host, memory, .. } = *judgement;
     let name = &host.name;
     let before = &host.health;
     let mut changes = Vec::new();
+    // While an older peer prevents the planner's own records, the memory is stored in the notes of the host's health.
     let mut in_notes = memory;
     if let Some(stored) = &host.record {
         in_notes = Memory::default();
@@ -345,7 +355,8 @@ fn changes(cluster: &Cluster, judged: &Judgement<'_>) -> Vec<ClusterChange> {
             changes.push(ClusterChange::SetRecord(name.clone(), record));
         }
     }
-    let after = Health { notes: old_form::notes_with_memory(judged.health.notes, in_notes), ..judged.health };
+    let after =
+        Health { notes: old_form::notes_with_memory(judgement.health.notes, in_notes), ..judgement.health };
     if after != *before {
         changes.push(ClusterChange::SetHealth(name.clone(), after));
     }

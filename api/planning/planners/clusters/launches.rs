@@ -1,4 +1,4 @@
-//! Gets a cluster the machines that it lacks.
+//! Launches the machines that a cluster lacks, and takes back launches and removals that are no longer right.
 
 use std::cmp::Reverse;
 
@@ -15,7 +15,14 @@ use super::{HOSTS_MAX, marks};
 const HOSTS_COUNTED_MAX: usize = 25_000;
 
 /// Takes back earlier decisions: keeps machines that were to leave, and withdraws orders that are not needed any more.
-pub(super) fn revise(census: &Census<'_>) -> Vec<ClusterChange> {
+pub(super) fn plan_reversals(census: &Census<'_>) -> Vec<ClusterChange> {
+    let mut changes = keep_needed_machines(census);
+    changes.extend(withdraw_needless_orders(census));
+    changes
+}
+
+/// Unmarks surplus machines and cancels removals, as far as the cluster needs these machines again.
+fn keep_needed_machines(census: &Census<'_>) -> Vec<ClusterChange> {
     let mut changes = Vec::new();
     let mut missing = census.desired.saturating_sub(census.staying());
     let worst =
@@ -32,36 +39,43 @@ pub(super) fn revise(census: &Census<'_>) -> Vec<ClusterChange> {
         // A broken machine would add no capacity, and be removed again.
         let is_broken =
             host.verdict.is_broken() || host.machine.as_deref().is_some_and(marks::is_reported_unhealthy);
-        host.progress.is_reversible && !is_broken && !shows_fault(host)
+        host.progress.is_reversible && !is_broken && !shows_new_fault(host)
     });
     changes.extend(leaving.iter().take(missing).map(|host| ClusterChange::CancelRemoval(host.name.clone())));
     changes.truncate(HOSTS_MAX);
+    changes
+}
 
+/// Cancels the newest launches that exceed the desired number, if the provider has not made their instances yet.
+fn withdraw_needless_orders(census: &Census<'_>) -> Vec<ClusterChange> {
+    let mut changes = Vec::new();
     let mut orders =
         census.select(|host| host.is_coming() && host.mark().is_none() && host.progress.is_own_run);
     let needless = (census.capacity + orders.len()).saturating_sub(census.desired);
     orders.retain(|host| host.machine.as_ref().is_some_and(|machine| machine.instance.is_none()));
     orders.sort_by_key(|host| Reverse(launch_order(host)));
     for host in orders.into_iter().take(needless.min(HOSTS_MAX)) {
-        changes.extend(marks::dismiss(host, FactType::MachineOrderWithdrawn));
+        changes.extend(marks::mark_as_surplus(host, FactType::MachineOrderWithdrawn));
     }
     changes
 }
 
 /// Whether the last readings or the machine's state show a fault. A leaving host gets no health verdict, so only these show a new
 /// failure.
-fn shows_fault(host: &Host) -> bool {
+fn shows_new_fault(host: &Host) -> bool {
     host.readings.is_named
         || matches!(host.readings.sign, Some(Sign::Stopped(_)))
         || host.machine.as_ref().is_some_and(|machine| machine.is_failing())
 }
 
+/// Plans the launches, or the removal that frees a host of a full pool. Adds to `reasons` why launches are held back.
 pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<ClusterChange> {
     let missing = census.missing();
-    let room = census.room();
-    let deferred = census.select(|host| census.is_deferred(host) && !census.has_shared_fault(host));
+    let launches_left = census.launches_left();
+    let deferred =
+        census.select(|host| census.is_replacement_deferred(host) && !census.has_shared_fault(host));
     reasons.extend(Reason::about(ReasonKind::ReplacementDeferred, deferred));
-    if missing > room {
+    if missing > launches_left {
         let failed =
             census.select(|host| is_replaceable(host) && (host.verdict.is_broken() || has_fault_mark(host)));
         reasons.extend(Reason::about(ReasonKind::MachineLimit, failed));
@@ -77,9 +91,9 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
         let why = "its pool has no other host, so it is set up again";
         return vec![ClusterChange::Remove(host.name.clone(), why.to_string())];
     }
-    let affordable =
+    let launches_per_plan =
         (HOSTS_COUNTED_MAX / census.cluster.hosts.len().max(1)).clamp(1, ClusterChange::RUNS_MAX);
-    let count = missing.min(room).min(affordable);
+    let count = missing.min(launches_left).min(launches_per_plan);
     if count == 0 {
         return Vec::new();
     }
@@ -104,14 +118,14 @@ fn host_to_recycle<'a>(census: &Census<'a>, missing: usize) -> Option<&'a Host> 
         return None;
     }
     let failed = census.select(|host| {
-        let is_curable = match host.mark() {
+        let may_work_after_set_up = match host.mark() {
             _ if host.is_member => census.has_never_worked(host) && census.staying() == 0,
             Some(ReplaceReason::Unhealthy) => host.is_leaving() || is_down(census.cluster, host),
             Some(ReplaceReason::Outdated) => true,
             Some(ReplaceReason::Unreachable) => pool.has_start_script,
             _ => false,
         };
-        is_curable && host.progress.has_pool_host
+        may_work_after_set_up && host.progress.has_pool_host
     });
     failed.into_iter().min_by_key(|host| (!host.is_leaving(), host.verdict))
 }

@@ -1,4 +1,5 @@
-//! Marks machines for replacement. A marked machine is no capacity, so it gets a successor, and is removed once that one serves.
+//! Marks machines for replacement. A marked machine does not count as capacity, so it gets a successor. It is removed once
+//! that successor serves.
 
 use std::cmp::Reverse;
 
@@ -14,12 +15,12 @@ use super::memory::Memory;
 use super::removals::is_only_unreadable;
 
 /// Marks the machines that fail, and unmarks those that have recovered. Faults that the provider or the network reports mark at
-/// most a quarter of a cluster, because many such faults usually have one cause that passes.
-pub(super) fn of_faults(census: &Census<'_>) -> Vec<ClusterChange> {
+/// most a quarter of a cluster, because many such faults at once usually have one temporary cause.
+pub(super) fn plan_faults(census: &Census<'_>) -> Vec<ClusterChange> {
     let size = census.count(|host| host.is_set_up() && !host.orders.is_cordoned);
     let marked =
         census.count(|host| host.is_set_up() && has_fault_mark(host) && !census.has_shared_fault(host));
-    let mut left = (size / 4).max(1).saturating_sub(marked);
+    let mut marks_left = (size / 4).max(1).saturating_sub(marked);
     let mut changes = Vec::new();
     for host in census.select(Host::is_set_up) {
         let Some(machine) = &host.machine else { continue };
@@ -32,18 +33,22 @@ pub(super) fn of_faults(census: &Census<'_>) -> Vec<ClusterChange> {
             }
         } else if is_replaceable(host) {
             if host.health.is_unhealthy && !host.health.notes.is_needed {
-                changes.extend(replace(host, ReplaceReason::Unhealthy));
-            } else if left > 0
+                changes.extend(mark_for_replacement(host, ReplaceReason::Unhealthy));
+            } else if marks_left > 0
                 && let Some(reason) = reported_fault(host, machine)
             {
-                left -= 1;
-                changes.extend(replace(host, reason));
+                marks_left -= 1;
+                changes.extend(mark_for_replacement(host, reason));
             }
         }
     }
     let stuck = census.select(|host| has_never_started(census, host));
-    changes
-        .extend(stuck.into_iter().take(HOSTS_MAX).flat_map(|host| replace(host, ReplaceReason::Unhealthy)));
+    changes.extend(
+        stuck
+            .into_iter()
+            .take(HOSTS_MAX)
+            .flat_map(|host| mark_for_replacement(host, ReplaceReason::Unhealthy)),
+    );
     changes
 }
 
@@ -60,6 +65,7 @@ fn has_never_started(census: &Census<'_>, host: &Host) -> bool {
         && census.cluster.now.since(machine.since) >= check.warm_up + check.unhealthy_for
 }
 
+/// The fault that the provider, the application or the network reports for a machine, if any.
 fn reported_fault(host: &Host, machine: &Machine) -> Option<ReplaceReason> {
     if machine.impaired {
         return Some(ReplaceReason::Impaired);
@@ -74,13 +80,14 @@ pub(super) fn is_reported_unhealthy(machine: &Machine) -> bool {
     machine.application.is_retiring || machine.facts.as_ref().is_some_and(|facts| facts.unhealthy)
 }
 
+/// Whether the fault for which a machine was marked has ended.
 fn has_recovered(host: &Host, machine: &Machine) -> bool {
     match host.mark() {
         Some(ReplaceReason::Unreachable) => machine.unreached_by.is_empty(),
         Some(ReplaceReason::Impaired) => !machine.impaired,
         Some(ReplaceReason::Unhealthy) => {
-            // After a relapse the replacement goes on, or each return would delete the successor. A host that has only failed
-            // under the load of others is not to blame.
+            // A host that has relapsed stays marked. Otherwise each short recovery would delete its successor. That does not apply
+            // to a host that was recalled, because it may have failed only under the load of the others.
             let memory = Memory::of(host);
             let is_unreliable = memory.relapses() > 0 && memory.recalls == 0 && !host.readings.is_busy;
             let is_unhealthy = host.health.is_unhealthy || host.verdict == Verdict::Unhealthy;
@@ -90,7 +97,8 @@ fn has_recovered(host: &Host, machine: &Machine) -> bool {
     }
 }
 
-pub(super) fn replace(host: &Host, reason: ReplaceReason) -> [ClusterChange; 2] {
+/// Marks a machine, and records the event.
+pub(super) fn mark_for_replacement(host: &Host, reason: ReplaceReason) -> [ClusterChange; 2] {
     let (kind, cause) = match reason {
         ReplaceReason::Renewed => (FactType::MachineRenewing, None),
         ReplaceReason::Impaired => (FactType::ReplacementStarted, Some(FactCause::Impaired)),
@@ -104,7 +112,7 @@ pub(super) fn replace(host: &Host, reason: ReplaceReason) -> [ClusterChange; 2] 
 }
 
 /// Marks a machine as needless, and cancels its order if the provider has not made it yet.
-pub(super) fn dismiss(host: &Host, event: FactType) -> Vec<ClusterChange> {
+pub(super) fn mark_as_surplus(host: &Host, event: FactType) -> Vec<ClusterChange> {
     let mut changes = vec![
         ClusterChange::Mark(host.name.clone(), Some(ReplaceReason::Surplus)),
         ClusterChange::Record(Some(host.name.clone()), event, None),
@@ -117,7 +125,7 @@ pub(super) fn dismiss(host: &Host, event: FactType) -> Vec<ClusterChange> {
 
 /// Notes which hosts have a temporary replacement. If such a host counts as capacity again, the newest other machine leaves, and not the
 /// one that the policy would choose.
-pub(super) fn of_stand_ins(census: &Census<'_>) -> Vec<ClusterChange> {
+pub(super) fn plan_stand_ins(census: &Census<'_>) -> Vec<ClusterChange> {
     let changed = census.select(|host| {
         if host.health.notes.has_stand_in {
             return host.is_capacity && host.is_member && host.verdict.may_serve();
@@ -140,23 +148,26 @@ pub(super) fn of_stand_ins(census: &Census<'_>) -> Vec<ClusterChange> {
         });
         others.sort_by_key(|host| Reverse(launch_order(host)));
         changes.extend(
-            others.iter().take(surplus).flat_map(|host| dismiss(host, FactType::ReplacementCancelled)),
+            others
+                .iter()
+                .take(surplus)
+                .flat_map(|host| mark_as_surplus(host, FactType::ReplacementCancelled)),
         );
     }
     changes
 }
 
 /// Marks the next batch of a renewal once the last one has been replaced. The worst machines come first, and then the oldest.
-pub(super) fn of_renewal(census: &Census<'_>) -> Vec<ClusterChange> {
+pub(super) fn plan_renewal(census: &Census<'_>) -> Vec<ClusterChange> {
     let Some(renewal) = census.policy.scaling.renewal.filter(|renewal| !renewal.paused) else {
         return Vec::new();
     };
-    if census.cluster.hosts.iter().any(holds_up_renewal) {
+    if census.cluster.hosts.iter().any(blocks_renewal) {
         let unreadable = census.select(|host| {
             let is_old = host.machine.as_ref().is_some_and(|machine| renewal.means(machine));
             is_old && host.is_capacity && is_replaceable(host) && is_only_unreadable(host)
         });
-        return renew_first(census, &unreadable);
+        return renew_unreadable_first(census, &unreadable);
     }
     let mut old = census.select(|host| {
         host.is_set_up()
@@ -170,27 +181,28 @@ pub(super) fn of_renewal(census: &Census<'_>) -> Vec<ClusterChange> {
     old.retain(|host| !host.orders.is_cordoned);
     old.sort_by_key(|host| (host.verdict, launch_order(host)));
     old.truncate((renewal.batch as usize).min(ClusterChange::COUNT_MAX / 2));
-    old.into_iter().flat_map(|host| replace(host, ReplaceReason::Renewed)).collect()
+    old.into_iter().flat_map(|host| mark_for_replacement(host, ReplaceReason::Renewed)).collect()
 }
 
 /// Swaps healthy machines in the current renewal batch for machines without a health reading, which may not be serving at all.
-fn renew_first(census: &Census<'_>, unreadable: &[&Host]) -> Vec<ClusterChange> {
+fn renew_unreadable_first(census: &Census<'_>, unreadable: &[&Host]) -> Vec<ClusterChange> {
     let healthy = census.select(|host| {
         host.is_set_up() && host.mark() == Some(ReplaceReason::Renewed) && host.verdict == Verdict::Healthy
     });
     let mut changes = Vec::new();
     for (stays, leaves) in healthy.into_iter().zip(unreadable).take(HOSTS_MAX) {
-        // Clear `has_stand_in`. Otherwise `of_stand_ins` would dismiss the successor when this host counts as capacity again.
+        // Clear `has_stand_in`. Otherwise `plan_stand_ins` would dismiss the successor when this host counts as capacity again.
         let mut health = stays.health;
         health.notes.has_stand_in = false;
         changes.push(ClusterChange::SetHealth(stays.name.clone(), health));
         changes.push(ClusterChange::Mark(stays.name.clone(), None));
-        changes.extend(replace(leaves, ReplaceReason::Renewed));
+        changes.extend(mark_for_replacement(leaves, ReplaceReason::Renewed));
     }
     changes
 }
 
-fn holds_up_renewal(host: &Host) -> bool {
+/// Whether the next batch of a renewal has to wait for this host.
+fn blocks_renewal(host: &Host) -> bool {
     if !host.is_leaving() {
         return host.is_coming() || host.mark().is_some();
     }

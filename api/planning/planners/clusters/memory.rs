@@ -12,11 +12,11 @@ use super::frozen::old_form;
 /// The recent health history of a host. A host that has worked for a while has the default value, which is stored as zero bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Memory {
-    /// Since when the balancers should not have the host.
+    /// Since when the host is not in the list for the balancers.
     pub(super) out_since: Option<Timestamp>,
     /// Since when no balancer sends it requests.
     pub(super) idle_since: Option<Timestamp>,
-    /// When the host last passed the health check after it had not.
+    /// When the host last began to pass the health check.
     pub(super) recovered_at: Option<Timestamp>,
     /// Since when the host does not answer although other hosts do.
     pub(super) silent_since: Option<Timestamp>,

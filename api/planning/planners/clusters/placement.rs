@@ -5,6 +5,7 @@ use rscaler_model::Name;
 
 pub use super::health::Condition;
 
+/// Whether a host is in the balancers, and why.
 pub struct Placement {
     pub host: Name,
     pub condition: Condition,
@@ -13,23 +14,37 @@ pub struct Placement {
     pub is_in_balancer: bool,
 }
 
+/// The reason why a host is listed or not. The first five list it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Rule {
     InService,
+    /// The host would leave for its health, but fewer than half of the hosts serve.
     TooFewServe,
+    /// The host is no longer needed, and leaves at the end of the guard's grace period.
     LeavesLater,
+    /// A job waits to drain the host, but all other hosts are worse.
     LastServing,
+    /// The host is out of service, but the cluster has no better one.
     LastResort,
     Cordoned,
+    /// The provider reports that the machine does not work, and no peer reaches it.
     Stopped,
+    /// The host has missed a release.
     Outdated,
+    /// A job or a release works on the host.
     Drained,
+    /// A job has left the host broken.
     Stranded,
+    /// The host waits for a healthy reading, or for its SSH key to identify it.
     AwaitsReading,
     Failing,
+    /// The host fails, and has left to show whether it recovers without requests.
     OnTrial,
+    /// The host is out of service, and its condition is unknown.
     Silent,
+    /// The host passes the health check, but stays out until its back-off ends.
     Relapsed,
+    /// The machine is being set up or removed.
     Changing,
 }
 
@@ -42,15 +57,17 @@ impl Rule {
     }
 
     /// Whether the host has served, and would be out only because of its health. The guard may keep such a host listed.
-    pub(super) fn is_up_to_guard(self) -> bool {
+    pub(super) fn is_out_for_health(self) -> bool {
         matches!(self, Rule::Failing | Rule::Silent | Rule::Relapsed)
     }
 }
 
 /// Where each host belongs now, and why.
 pub fn of_hosts(cluster: &Cluster) -> Vec<Placement> {
-    let judged = super::health::judge(cluster).into_iter();
-    let mut all = Vec::from_iter(judged.map(|judged| place(judged.host, judged.condition(), judged.rule)));
+    let judgements = super::health::judge(cluster).into_iter();
+    let mut all = Vec::from_iter(
+        judgements.map(|judgement| place(judgement.host, judgement.condition(), judgement.rule)),
+    );
     let changing = cluster.hosts.iter().filter(|host| !host.is_set_up());
     all.extend(changing.map(|host| place(host, Condition::Unknown, Rule::Changing)));
     all

@@ -6,11 +6,11 @@ use std::time::Duration;
 use rscaler_decide::observed::{Cluster, Host};
 use rscaler_model::health::{CheckResult, Verdict};
 
-use super::health::{do_all_fail, has_lasted, is_judged};
+use super::health::{are_all_failing, has_lasted, is_judged};
 use super::memory::Memory;
 use crate::troubles::Hosts;
 
-/// A host that has been back for this long needs no person, although its relapses are remembered for longer.
+/// A host that has been healthy again for this long is no longer reported, although its relapses are remembered for longer.
 const STEADY_AFTER: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Debug)]
@@ -22,9 +22,11 @@ pub struct Reason {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ReasonKind {
     AllUnhealthy,
+    /// The guard keeps unhealthy hosts listed, because the others may not carry the load.
     Overloaded,
     /// A member fails the health check.
     Failing,
+    /// A host has had no healthy reading yet.
     Untried,
     /// The health check has no reading of a host that has worked.
     Unreadable,
@@ -32,6 +34,7 @@ pub enum ReasonKind {
     MostUnreadable,
     Relapsed,
     ReplacementDeferred,
+    /// No further machine is launched, because failed machines have used up the allowance above `max`.
     MachineLimit,
     PoolFull,
     AwaitsSuccessor,
@@ -91,7 +94,7 @@ impl ReasonKind {
 }
 
 impl Reason {
-    /// `None` if there are no hosts.
+    /// Creates a reason that is about these hosts. Returns `None` if there are none.
     pub(super) fn about<'a>(kind: ReasonKind, hosts: impl IntoIterator<Item = &'a Host>) -> Option<Reason> {
         Some(Reason { kind, hosts: Hosts::of(hosts.into_iter().map(|host| &host.name))? })
     }
@@ -155,7 +158,7 @@ pub(super) fn of_health(cluster: &Cluster) -> Vec<Reason> {
             && (host.verdict == Verdict::Rejected
                 || host.health.notes.last_check == Some(CheckResult::Failed))
     });
-    let of_members = if do_all_fail(cluster) {
+    let of_members = if are_all_failing(cluster) {
         Reason::about(ReasonKind::AllUnhealthy, hosts.clone())
     } else {
         Reason::about(

@@ -1,4 +1,5 @@
-//! Gives each host the releases that its cluster wants: a new machine, a host that a person has added, and one that a release has missed.
+//! Installs the wanted releases on the hosts that lack them: new machines, hosts that a person has added, and hosts that a release
+//! has missed.
 
 use std::time::Duration;
 
@@ -18,13 +19,14 @@ const UNREACHABLE_PAUSE_MAX: Duration = Duration::from_secs(120);
 /// A boot time that changes by at most this much is not a reboot, because a correction of the host's clock also moves it.
 const BOOT_DRIFT_SECONDS_MAX: u64 = 30;
 
-pub(super) fn plan(cluster: &Cluster, judged: &[Judgement<'_>]) -> Vec<ClusterChange> {
+pub(super) fn plan(cluster: &Cluster, judgements: &[Judgement<'_>]) -> Vec<ClusterChange> {
     let releases = &cluster.releases;
     let identified = identify_machines(cluster);
     if !identified.is_empty() {
         return identified;
     }
-    // Without a healthy host, the release itself may be what has killed the others.
+    // A release that has failed on some hosts is accepted if only dead or excluded hosts lack it. It must have a healthy host, because
+    // otherwise the release itself may have broken the others.
     let complete = releases.incomplete.iter().find(|release| {
         release.has_healthy_host && !release.is_lacking_on_live_host && !release.is_rolled_back
     });
@@ -36,27 +38,31 @@ pub(super) fn plan(cluster: &Cluster, judged: &[Judgement<'_>]) -> Vec<ClusterCh
     let hosts: Vec<(&LaggingHost, &Host)> =
         releases.hosts.iter().filter_map(|lagging| Some((lagging, cluster.host(&lagging.name)?))).collect();
     let may_drain = may_drain(cluster, &hosts);
-    // Hosts that are set up take turns, so that the others serve.
-    let mut is_busy =
-        releases.has_open_run || hosts.iter().any(|(lag, host)| lag.is_installing && host.is_set_up());
+    // Only one host that is set up installs at a time, so that the others serve.
+    let mut is_busy = releases.has_open_run
+        || hosts.iter().any(|(lagging_host, host)| lagging_host.is_installing && host.is_set_up());
     let mut changes = Vec::new();
-    for (lag, host) in hosts.into_iter().filter(|(lag, host)| !lag.is_installing && !host.is_leaving()) {
+    for (lagging_host, host) in
+        hosts.into_iter().filter(|(lagging_host, host)| !lagging_host.is_installing && !host.is_leaving())
+    {
         let name = host.name.clone();
-        match (lag.failure, lag.next) {
-            // The set-up of a new machine fails by itself.
+        match (lagging_host.failure, lagging_host.next) {
+            // A new machine is not handled here, because the failed installation already fails its set-up.
             (Some(failure), _) if host.is_set_up() => {
-                changes.push(after_failure(cluster, host, lag, failure))
+                changes.push(after_failure(cluster, host, lagging_host, failure))
             }
-            (None, None) if lag.is_outdated => changes.push(ClusterChange::Readmit(name)),
-            (None, Some(number)) if host.is_coming() && lag.is_ready_for_service => {
+            (None, None) if lagging_host.is_outdated => changes.push(ClusterChange::Readmit(name)),
+            (None, Some(number)) if host.is_coming() && lagging_host.is_ready_for_service => {
                 changes.push(ClusterChange::Install(name, number));
             }
-            (None, Some(number)) if host.is_set_up() && !is_busy && !must_wait(cluster, host, lag) => {
-                let begins_drain = lag.needs_drain && !lag.is_outdated;
+            (None, Some(number))
+                if host.is_set_up() && !is_busy && !must_wait(cluster, host, lagging_host) =>
+            {
+                let begins_drain = lagging_host.needs_drain && !lagging_host.is_outdated;
                 let is_ready = if begins_drain {
-                    may_drain && guard::may_drain(cluster, judged, &name)
+                    may_drain && guard::may_drain(cluster, judgements, &name)
                 } else {
-                    !lag.must_leave_first
+                    !lagging_host.must_leave_first
                 };
                 if is_ready {
                     is_busy = true;
@@ -74,10 +80,10 @@ pub(super) fn plan(cluster: &Cluster, judged: &[Judgement<'_>]) -> Vec<ClusterCh
 fn identify_machines(cluster: &Cluster) -> Vec<ClusterChange> {
     // A rotation with a reboot looks like a rebuild, and must not take a whole cluster out of service.
     // A cordoned or silent host may stay outdated for days, so no host waits for it.
-    let mut is_busy = cluster.releases.hosts.iter().any(|lag| {
-        lag.is_outdated
-            && !lag.is_silent
-            && cluster.host(&lag.name).is_some_and(|host| !host.orders.is_cordoned)
+    let mut is_busy = cluster.releases.hosts.iter().any(|lagging_host| {
+        lagging_host.is_outdated
+            && !lagging_host.is_silent
+            && cluster.host(&lagging_host.name).is_some_and(|host| !host.orders.is_cordoned)
     });
     let mut changes = Vec::new();
     for host in &cluster.releases.rekeyed {
@@ -97,7 +103,8 @@ fn identify_machines(cluster: &Cluster) -> Vec<ClusterChange> {
 /// Whether a host with new SSH keys was rebuilt. `None` if that is not known; the host then stays as it is, with unconfirmed releases.
 fn is_rebuilt(host: &RekeyedHost) -> Option<bool> {
     let Some(before) = host.before else {
-        // An open SSH connection outlasts a rotation, but no rebuild. The new keys may also have been trusted in advance.
+        // An open SSH connection survives a rotation, but not a rebuild. So a failed reading indicates a rebuild. A successful one proves
+        // nothing, because the new keys may have been trusted in advance.
         return (!host.was_reached || host.is_unhealthy).then_some(true);
     };
     let after = host.after?;
@@ -105,11 +112,11 @@ fn is_rebuilt(host: &RekeyedHost) -> Option<bool> {
     Some(has_booted || after.sent_bytes < before.sent_bytes)
 }
 
-/// A host that serves leaves for a release only once the previous one, and the batch of any job, are back.
+/// Whether a serving host may be drained for a release. The previously drained host, and the batch of any job, must be back first.
 fn may_drain(cluster: &Cluster, lagging: &[(&LaggingHost, &Host)]) -> bool {
-    let is_one_out = lagging
-        .iter()
-        .any(|(lag, host)| lag.is_outdated && host.is_set_up() && !must_wait(cluster, host, lag));
+    let is_one_out = lagging.iter().any(|(lagging_host, host)| {
+        lagging_host.is_outdated && host.is_set_up() && !must_wait(cluster, host, lagging_host)
+    });
     let is_one_returning = cluster.hosts.iter().any(|host| {
         host.verdict == Verdict::Returning
             && is_judged(host)
@@ -120,17 +127,23 @@ fn may_drain(cluster: &Cluster, lagging: &[(&LaggingHost, &Host)]) -> bool {
     !(cluster.awaits_provider || is_one_out || is_one_returning || has_batch)
 }
 
-fn must_wait(cluster: &Cluster, host: &Host, lag: &LaggingHost) -> bool {
+fn must_wait(cluster: &Cluster, host: &Host, lagging_host: &LaggingHost) -> bool {
     host.mark().is_some()
         || host.orders.is_cordoned
         || host.orders.is_in_batch
-        || lag.is_in_release
-        || lag.may_be_ahead
-        || lag.is_silent
-        || lag.not_before > cluster.elapsed
+        || lagging_host.is_in_release
+        || lagging_host.may_be_ahead
+        || lagging_host.is_silent
+        || lagging_host.not_before > cluster.elapsed
 }
 
-fn after_failure(cluster: &Cluster, host: &Host, lag: &LaggingHost, failure: FailedInstall) -> ClusterChange {
+/// Decides whether a failed installation is retried and when, and whether the machine is replaced.
+fn after_failure(
+    cluster: &Cluster,
+    host: &Host,
+    lagging_host: &LaggingHost,
+    failure: FailedInstall,
+) -> ClusterChange {
     let pause = if failure.serves_until_retry {
         // Use the longest pause, because each further attempt drains the host again.
         PAUSE_MAX
@@ -142,12 +155,14 @@ fn after_failure(cluster: &Cluster, host: &Host, lag: &LaggingHost, failure: Fai
         )
     };
     // A person may want to look at a stranded machine.
-    let is_kept =
-        host.machine.is_none() || host.orders.is_protected || host.orders.is_cordoned || lag.is_stranded;
+    let is_kept = host.machine.is_none()
+        || host.orders.is_protected
+        || host.orders.is_cordoned
+        || lagging_host.is_stranded;
     ClusterChange::FailInstall {
         host: host.name.clone(),
         // On a host that serves, another try would probably fail again, and keep the others waiting.
-        retry_at: (lag.is_outdated || failure.was_unreachable).then_some(cluster.elapsed + pause),
+        retry_at: (lagging_host.is_outdated || failure.was_unreachable).then_some(cluster.elapsed + pause),
         replaces: cluster.policy.is_some() && !is_kept && !failure.was_unreachable && host.mark().is_none(),
     }
 }

@@ -14,8 +14,9 @@ use super::health::{is_read, is_stopped, is_unproven};
 use super::reasons::{Reason, ReasonKind};
 use super::{guard, marks};
 
-/// How long the last member of a cluster serves after its provider's notice of two minutes. The rest is for draining.
-const LAST_MEMBER_STAYS: Duration = Duration::from_secs(60);
+/// A provider gives two minutes' notice before it takes a machine back. The last member of a cluster serves for this part of that
+/// time, and drains during the rest.
+const LAST_MEMBER_SERVES_FOR: Duration = Duration::from_secs(60);
 
 pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<ClusterChange> {
     let groups = [
@@ -29,7 +30,7 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
         for host in hosts.into_iter().filter(|host| census.may_remove(host)).take(ClusterChange::RUNS_MAX) {
             if host.mark().is_none() && census.has_never_worked(host) {
                 // With this mark, the deletion does not wait for a sample that shows the host idle.
-                changes.extend(marks::replace(host, ReplaceReason::Unhealthy));
+                changes.extend(marks::mark_for_replacement(host, ReplaceReason::Unhealthy));
             }
             changes.push(ClusterChange::Remove(host.name.clone(), why.to_string()));
         }
@@ -50,41 +51,45 @@ fn is_interrupted(host: &Host) -> bool {
     host.is_set_up() && host.mark() == Some(ReplaceReason::Interrupted)
 }
 
+/// The machines that the provider takes back, and that can be removed now.
 fn interrupted<'a>(census: &Census<'a>) -> Vec<&'a Host> {
     let is_dispensable =
         required(census) == 0 || census.count(|host| host.gets_requests && !is_interrupted(host)) > 0;
     census.select(|host| {
-        let is_due =
-            host.progress.interrupted_at.is_none_or(|at| census.cluster.now.since(at) >= LAST_MEMBER_STAYS);
+        let is_due = host
+            .progress
+            .interrupted_at
+            .is_none_or(|at| census.cluster.now.since(at) >= LAST_MEMBER_SERVES_FOR);
         is_interrupted(host) && (is_dispensable || is_due)
     })
 }
 
-/// During a shared fault, idle machines go if the cluster has shrunk far below their number. One that never worked also goes to
-/// make room for a trial.
+/// The failing machines to remove during a shared fault. Idle ones are removed if the cluster has far more machines than it needs.
+/// One that has never worked is also removed if a trial machine could not be launched otherwise.
 fn excess_of_shared_fault<'a>(census: &Census<'a>) -> Vec<&'a Host> {
     let mut failed = census.select(|host| census.has_shared_fault(host));
     let required = required(census);
     let excess = (failed.len() + census.count(|host| host.is_capacity && host.verdict == Verdict::Healthy))
         .saturating_sub(required + required.div_ceil(2));
-    let blocks_trial = census.staying() == 0 && census.room() == 0 && census.count(Host::is_leaving) == 0;
+    let blocks_trial =
+        census.staying() == 0 && census.launches_left() == 0 && census.count(Host::is_leaving) == 0;
     failed.retain(|host| !host.readings.is_busy || census.has_never_worked(host));
     failed.sort_by_key(|host| (!census.has_never_worked(host), Reverse(launch_order(host))));
-    let has_useless = failed.first().is_some_and(|host| census.has_never_worked(host));
-    failed.truncate(excess.max(usize::from(blocks_trial && has_useless)));
+    let has_one_that_never_worked = failed.first().is_some_and(|host| census.has_never_worked(host));
+    failed.truncate(excess.max(usize::from(blocks_trial && has_one_that_never_worked)));
     failed
 }
 
 /// A number of hosts for each verdict.
-struct Tally(BTreeMap<Verdict, usize>);
+struct VerdictCounts(BTreeMap<Verdict, usize>);
 
-impl Tally {
-    fn of(census: &Census<'_>, matches: impl Fn(&Host) -> bool) -> Tally {
+impl VerdictCounts {
+    fn of(census: &Census<'_>, matches: impl Fn(&Host) -> bool) -> VerdictCounts {
         let mut counts = BTreeMap::new();
         for host in census.select(matches) {
             *counts.entry(host.verdict).or_default() += 1;
         }
-        Tally(counts)
+        VerdictCounts(counts)
     }
 
     /// Counts the hosts whose verdict is at least as good as that of `host`. If `host` has just begun to fail, it may only be overloaded,
@@ -101,12 +106,13 @@ impl Tally {
     }
 }
 
-/// The machines by which the cluster shrinks. Those that are being set up don't count, so the present ones stay until then.
+/// The machines to remove because the cluster shrinks. Machines that are being set up don't count, so the present ones stay until
+/// those are ready.
 fn surplus<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host> {
     let required = required(census);
     let count = census.capacity.saturating_sub(required).min(ClusterChange::RUNS_MAX);
-    let mut capacity = Tally::of(census, |host| host.is_capacity);
-    let mut serving = Tally::of(census, |host| host.is_capacity && host.gets_requests);
+    let mut capacity = VerdictCounts::of(census, |host| host.is_capacity);
+    let mut serving = VerdictCounts::of(census, |host| host.is_capacity && host.gets_requests);
     let mut chosen = Vec::new();
     for name in census.policy.removable.clone().take(count) {
         let Some(host) = census.cluster.host(&name) else { continue };
@@ -135,26 +141,28 @@ fn replaced<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host>
     marked.sort_by_key(|host| (host.verdict, !census.has_never_worked(host)));
     let is_renewal_held = census.policy.renewal_waits_for.is_some()
         || census.policy.scaling.renewal.is_some_and(|renewal| renewal.paused);
-    let is_at_limit = census.missing() > 0 && census.room() == 0;
+    let is_at_limit = census.missing() > 0 && census.launches_left() == 0;
     let mut successors = Successors::new(census, marked.len());
     let mut deletions_left = census.deletions_left();
     let mut chosen = Vec::new();
     let mut waiting = Vec::new();
     for host in marked {
-        let is_limited = host.mark() == Some(ReplaceReason::Unhealthy) && host.health.is_unhealthy;
-        if is_limited && deletions_left == 0 || is_renewal_held && host.mark() == Some(ReplaceReason::Renewed)
+        let counts_as_unhealthy_deletion =
+            host.mark() == Some(ReplaceReason::Unhealthy) && host.health.is_unhealthy;
+        if counts_as_unhealthy_deletion && deletions_left == 0
+            || is_renewal_held && host.mark() == Some(ReplaceReason::Renewed)
         {
             continue;
         }
-        let is_in_the_way = is_at_limit && census.has_never_worked(host) && !host.is_member;
-        if may_be_needed(census, host)
+        let blocks_launch = is_at_limit && census.has_never_worked(host) && !host.is_member;
+        let must_stay = may_be_needed(census, host)
             || may_work(census, host)
-            || !is_in_the_way && successors.count_for(census, host) < required(census)
-        {
+            || !blocks_launch && successors.count_for(census, host) < required(census);
+        if must_stay {
             waiting.push(host);
             continue;
         }
-        deletions_left -= usize::from(is_limited);
+        deletions_left -= usize::from(counts_as_unhealthy_deletion);
         if has_failed(host) {
             successors.failed.remove(host);
         }
@@ -164,7 +172,8 @@ fn replaced<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host>
     chosen
 }
 
-/// Whether the desired number may be too low to judge by, because the rules measure only the load of members.
+/// Whether a marked machine stays because the desired number may be too low. The rules measure only the load of members, so they
+/// can miss some of it.
 fn may_be_needed(census: &Census<'_>, host: &Host) -> bool {
     match host.mark() {
         Some(ReplaceReason::Surplus) => host.is_member && census.policy.has_stale_list,
@@ -178,11 +187,11 @@ fn may_be_needed(census: &Census<'_>, host: &Host) -> bool {
 
 /// The hosts that can take the place of a marked machine.
 struct Successors {
-    serving: Tally,
+    serving: VerdictCounts,
     /// Those of `serving` that pass the health check after their warm-up.
-    proven: Tally,
+    proven: VerdictCounts,
     /// The failed machines. They are counted so that each waits for one successor, and not for the successors of all the others.
-    failed: Tally,
+    failed: VerdictCounts,
     /// The serving hosts whose reading fails, except for the successors. Nothing replaces them, so a wait for them may never end.
     unreadable: usize,
     /// The hosts that count as capacity, and wait for their first healthy reading.
@@ -196,24 +205,25 @@ impl Successors {
         Successors {
             unreadable: capacity.into_iter().skip(marked).filter(|host| is_only_unreadable(host)).count(),
             untried: census.count(|host| host.is_capacity && host.verdict == Verdict::Untried),
-            serving: Tally::of(census, |host| host.is_capacity && host.gets_requests),
-            proven: Tally::of(census, |host| {
+            serving: VerdictCounts::of(census, |host| host.is_capacity && host.gets_requests),
+            proven: VerdictCounts::of(census, |host| {
                 let passes = !is_unproven(census.cluster, host) && host.health.failing_since.is_none();
                 host.is_capacity && host.gets_requests && passes
             }),
-            failed: Tally::of(census, |host| {
-                host.is_set_up() && has_failed(host) || census.is_deferred(host)
+            failed: VerdictCounts::of(census, |host| {
+                host.is_set_up() && has_failed(host) || census.is_replacement_deferred(host)
             }),
         }
     }
 
+    /// How many hosts count towards the required number if `host` is removed.
     fn count_for(&self, census: &Census<'_>, host: &Host) -> usize {
         // Add the unreadable hosts only if this host is better than they are; otherwise the tallies already include them. They are not
         // added for a surplus machine, which has no successor.
         let is_better = host.verdict > Verdict::Suspect && host.mark() != Some(ReplaceReason::Surplus);
         let unreadable = if is_better { self.unreadable } else { 0 };
         let ready = match host.mark() {
-            // It may have lost only SSH, and be needed again if the successor does not work.
+            // Count only serving hosts: this one may have lost only SSH, and is needed again if its successor does not work.
             Some(ReplaceReason::Unreachable) if host.verdict == Verdict::Dead && !is_stopped(host) => {
                 self.serving.as_good_as(host)
             }
@@ -249,6 +259,7 @@ fn may_work(census: &Census<'_>, host: &Host) -> bool {
         && !guard::is_down(census.cluster, host)
 }
 
+/// Whether a host answers and gets requests, and is suspect only because the health check has no reading of it.
 pub(super) fn is_only_unreadable(host: &Host) -> bool {
     host.gets_requests
         && host.verdict == Verdict::Suspect

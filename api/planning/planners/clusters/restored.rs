@@ -1,4 +1,4 @@
-//! Decides whether a restored cluster goes on with the hosts of the backup, although no provider has confirmed them.
+//! Decides whether a restored cluster resumes its work with the hosts of the backup, although no provider has confirmed them.
 
 use rscaler_command::plans::Operation;
 use rscaler_decide::observed::{Cluster, RestoreVerdict};
@@ -9,7 +9,7 @@ use super::balancers;
 use super::census::Census;
 use super::health::is_judged;
 
-pub(super) fn may_go_on(cluster: &Cluster, census: Option<&Census<'_>>) -> bool {
+pub(super) fn may_resume(cluster: &Cluster, census: Option<&Census<'_>>) -> bool {
     // A host that a person has just added again probably serves, and a list before its first reading would drop it.
     if cluster.hosts.iter().any(|host| host.verdict == Verdict::Untried && is_judged(host)) {
         return false;
@@ -18,7 +18,7 @@ pub(super) fn may_go_on(cluster: &Cluster, census: Option<&Census<'_>>) -> bool 
         RestoreVerdict::Insufficient => false,
         // The balancer's list is newer than the backup's, so it stays until it is known to be wrong.
         RestoreVerdict::HostsWork => {
-            is_list_due(cluster) || has_changing_host(cluster) || census.is_some_and(has_open_order)
+            is_list_due(cluster) || has_changing_host(cluster) || census.is_some_and(has_required_change)
         }
         RestoreVerdict::Complete => true,
     }
@@ -38,7 +38,7 @@ fn has_changing_host(cluster: &Cluster) -> bool {
 
 /// Whether a renewal or a required change of size is outstanding. A size that the rules have chosen does not count: they measure only the
 /// hosts of the backup, which may get few requests or none.
-fn has_open_order(census: &Census<'_>) -> bool {
+fn has_required_change(census: &Census<'_>) -> bool {
     let policy = census.policy;
     let is_measured = policy.scaling.decisions.back().is_some_and(|last| !last.inputs.is_empty());
     policy.scaling.renewal.is_some()

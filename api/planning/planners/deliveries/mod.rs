@@ -24,22 +24,22 @@ const PROBE_PAUSE_MAX: Duration = Duration::from_secs(60);
 /// A recovery or an event waits at most this long for firings, because the receiver may never accept one of them.
 const RECOVERY_WAIT_MAX: Duration = Duration::from_secs(600);
 /// If a requested thread has no run after this time, its alerts are muted or over.
-const REQUEST_TIME: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// A shorter pause is not worth an additional attempt.
 const LONG_PAUSE: Duration = Duration::from_secs(10);
 
 /// The changes for one receiver. They must be applied in their order.
 pub fn plan(receiver: &Receiver) -> Vec<PlannedChange> {
-    let holds_recoveries = !receiver.needs_each_message && has_waiting_firing(receiver);
+    let delays_recoveries = !receiver.needs_each_message && has_waiting_firing(receiver);
     let mut changes = Vec::new();
     for queue in &receiver.queues {
         // If a program's first message is withdrawn, those behind it are sent anew with it.
-        let judged = if receiver.needs_each_message { 1 } else { queue.len() };
-        // The newest comes first. Otherwise the end of an outdated message would start the next outdated one.
-        for message in queue.iter().take(judged).rev().filter(|message| !message.is_in_flight) {
+        let checked_count = if receiver.needs_each_message { 1 } else { queue.len() };
+        // Handle the newest message first. Otherwise withdrawing an outdated message would start the next outdated one.
+        for message in queue.iter().take(checked_count).rev().filter(|message| !message.is_in_flight) {
             if let Some(reason) = why_outdated(receiver, message) {
                 changes.push(DeliveryChange::Withdraw(message.run, reason.to_string()));
-            } else if holds_recoveries && yields_to_firings(receiver, message) {
+            } else if delays_recoveries && yields_to_firings(receiver, message) {
                 let reason = "it is sent again after the alerts that still fire";
                 changes.push(DeliveryChange::Withdraw(message.run, reason.to_string()));
             } else if is_worth_retrying(receiver, queue, message) {
@@ -51,7 +51,7 @@ pub fn plan(receiver: &Receiver) -> Vec<PlannedChange> {
         changes.extend(probe(receiver));
     }
     let mut due: Vec<&UnsentThread> = receiver.unsent.iter().filter(|thread| !thread.is_requested).collect();
-    if holds_recoveries {
+    if delays_recoveries {
         due.retain(|thread| thread.content == Content::Firing || thread.age >= RECOVERY_WAIT_MAX);
     }
     changes.extend(to_send(receiver, due).into_iter().map(|thread| DeliveryChange::Send(thread.id.clone())));
@@ -65,9 +65,10 @@ fn has_waiting_firing(receiver: &Receiver) -> bool {
     let mut queued = receiver.queues.iter().flatten().filter(|message| message.content == Content::Firing);
     let mut unsent = receiver.unsent.iter().filter(|thread| thread.content == Content::Firing);
     queued.any(|message| !message.is_over && !message.is_replaced)
-        || unsent.any(|thread| !thread.is_requested || thread.age < REQUEST_TIME)
+        || unsent.any(|thread| !thread.is_requested || thread.age < REQUEST_TIMEOUT)
 }
 
+/// The reason to withdraw a queued message, or `None` if it should still be sent.
 fn why_outdated<'a>(receiver: &Receiver, message: &'a QueuedMessage) -> Option<&'a str> {
     let has_failed = message.since_last_failure.is_some();
     let is_late = has_failed || receiver.outage.is_some() || message.age >= LATE;
@@ -86,6 +87,7 @@ fn why_outdated<'a>(receiver: &Receiver, message: &'a QueuedMessage) -> Option<&
     }
 }
 
+/// Whether a failed recovery or event is withdrawn during an outage, so that firings are sent first.
 fn yields_to_firings(receiver: &Receiver, message: &QueuedMessage) -> bool {
     message.content != Content::Firing && message.since_last_failure.is_some() && receiver.outage.is_some()
 }
@@ -126,7 +128,7 @@ fn is_worth_retrying(receiver: &Receiver, queue: &[QueuedMessage], message: &Que
 fn to_send<'a>(receiver: &Receiver, mut due: Vec<&'a UnsentThread>) -> Vec<&'a UnsentThread> {
     let queued = receiver.queues.iter().flatten().map(|message| message.age);
     let requested = receiver.unsent.iter().filter(|thread| thread.is_requested).map(|thread| thread.age);
-    let ages: Vec<Duration> = queued.chain(requested.filter(|age| *age < REQUEST_TIME)).collect();
+    let ages: Vec<Duration> = queued.chain(requested.filter(|age| *age < REQUEST_TIMEOUT)).collect();
     let room = QUEUED_MAX.saturating_sub(ages.len());
     let Some(outage) = receiver.outage else {
         due.sort_by_key(|thread| thread.content != Content::Firing);

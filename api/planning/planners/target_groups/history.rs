@@ -10,7 +10,7 @@ use super::{Host, Instance, Observed, Want};
 /// The most instances whose affiliations are remembered. This leaves room for the rest of the stored row.
 const AFFILIATIONS_MAX: usize = 5000;
 /// How long a replacement must have served after its grace period before its group counts as recovered.
-const PROBATION: Duration = Duration::from_secs(600);
+const PROVEN_AFTER: Duration = Duration::from_secs(600);
 
 pub(super) fn refresh(hosts: &[Host], observed: &Observed, history: &mut GroupHistory) {
     let mut affiliations = BTreeMap::new();
@@ -24,7 +24,7 @@ pub(super) fn refresh(hosts: &[Host], observed: &Observed, history: &mut GroupHi
             affiliations.insert(host.instance.clone(), affiliation);
         }
         let Some(group) = &instance.group else { continue };
-        if host.want == Want::Serving && instance.has_outlived_grace_period(PROBATION) {
+        if host.want == Want::Serving && instance.has_outlived_grace_period(PROVEN_AFTER) {
             *proven_capacity.entry(group).or_default() += instance.capacity();
         }
     }

@@ -16,7 +16,7 @@ use super::{
 
 type Ports = BTreeSet<Option<u16>>;
 
-/// The hosts that should stay in one load balancer.
+/// A summary of the hosts that stay in one load balancer.
 #[derive(Default)]
 struct Remaining {
     has_healthy_target: bool,
@@ -24,6 +24,7 @@ struct Remaining {
     ports: BTreeSet<Ports>,
 }
 
+/// Plans the hosts of one round, one after the other. It updates the withdrawals and the sizes of groups as it goes.
 pub(super) struct Planner<'a> {
     observed: &'a Observed,
     withdrawals: &'a mut Withdrawals,
@@ -81,9 +82,9 @@ impl<'a> Planner<'a> {
                 Attachment::Changing(Some(error.why.clone()))
             };
         }
-        // `Changing` would let the next round register a target that somebody else has taken out.
+        // Report `Withheld` instead of `Changing`, which would let the next round register a target that somebody else has taken out.
         if host.want == Want::Serving
-            && !has_entry(host)
+            && !has_cluster_balancer(host)
             && !has_to_rejoin(host)
             && planned.calls.is_empty()
             && let Attachment::Changing(why) = planned.attachment.clone()
@@ -134,6 +135,7 @@ impl<'a> Planner<'a> {
         }
     }
 
+    /// Registers an instance that is in service with each load balancer that lacks it, and reports how far it has joined.
     fn register(&self, host: &Host, instance: &Instance) -> HostPlan {
         let has_joined = host.attachment == Attachment::Attached;
         // Only a machine has a profile. Other hosts are here for an entry, or to undo what was done for one.
@@ -164,7 +166,7 @@ impl<'a> Planner<'a> {
                     }
                     JoinStatus::NotYet(_) if is_missing => *problem = Some(deregistered_by_others(balancer)),
                     JoinStatus::NotYet(why) if matches!(state, TargetState::Failing { .. }) => {
-                        if !has_joined || self.is_passed_over(instance, listing) {
+                        if !has_joined || self.must_join_again(instance, listing) {
                             *problem = Some(why);
                         }
                     }
@@ -199,7 +201,8 @@ impl<'a> Planner<'a> {
         } else {
             Attachment::Attached
         };
-        // The read may be older than rscaler's own deregistration, which later rounds would take for somebody else's.
+        // Register the machine although it seems attached. The read may be older than rscaler's own deregistration, and later rounds
+        // would take that deregistration for somebody else's.
         if is_returning && host.is_machine && attachment == Attachment::Attached {
             let of_profile = instance.listings_from(Source::Profile);
             calls.extend(of_profile.map(|listing| self.register_call(host, listing, None)));
@@ -213,9 +216,9 @@ impl<'a> Planner<'a> {
         Call::Register(listing.registration.clone(), port, attributes.cloned().unwrap_or_default())
     }
 
-    /// Whether a target that fails after it has joined has to join again. It still gets requests if all targets fail. And joining
-    /// again would put it back into a former load balancer that people have emptied.
-    fn is_passed_over(&self, instance: &Instance, listing: &Listing) -> bool {
+    /// Whether a target that fails after it has joined has to join again. It need not if all targets fail, because it then still gets
+    /// requests. It must not if it is in a former load balancer, because joining would put it back there after people have emptied it.
+    fn must_join_again(&self, instance: &Instance, listing: &Listing) -> bool {
         self.has_healthy_target(&listing.registration.balancer)
             && instance.listings.iter().all(|other| other.source != Source::Former)
     }
@@ -224,7 +227,8 @@ impl<'a> Planner<'a> {
         self.remaining.get(balancer).is_some_and(|others| others.has_healthy_target)
     }
 
-    /// The ports that a host has or had. Otherwise those that all serving hosts agree on, or the target group's own.
+    /// The ports with which a host should be registered: those that it has or had, or else those that all serving hosts share, or else
+    /// the target group's own.
     fn wanted_ports(&self, host: &Host, listing: &Listing) -> Ports {
         if listing.ports.contains_key(&None) {
             return Ports::from([None]);
@@ -272,7 +276,7 @@ impl<'a> Planner<'a> {
         if host.want == Want::Unhealthy && !instance.has_outlived_grace_period(Duration::ZERO) {
             return without_calls(Attachment::Changing(None));
         }
-        if let Some(why) = self.why_it_stays(host, instance) {
+        if let Some(why) = self.reason_to_stay(host, instance) {
             return without_calls(Attachment::Changing(Some(why)));
         }
         let Some(group) = &instance.group else { return self.deregister(host, instance) };
@@ -303,7 +307,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Why an instance can't be taken out now. A cordon overrides all of these reasons.
-    fn why_it_stays(&self, host: &Host, instance: &Instance) -> Option<String> {
+    fn reason_to_stay(&self, host: &Host, instance: &Instance) -> Option<String> {
         if host.want == Want::Cordoned {
             return None;
         }
@@ -314,10 +318,10 @@ impl<'a> Planner<'a> {
             let why = "it could neither return from standby nor be replaced: resume the `Launch` process of its Auto Scaling group";
             return Some(why.to_string());
         }
-        let needy = instance
+        let without_other_target = instance
             .served_balancers()
             .find(|balancer| self.remaining.contains_key(balancer) && !self.has_healthy_target(balancer))?;
-        Some(format!("it stays in {} until another host is healthy there", called(needy)))
+        Some(format!("it stays in {} until another host is healthy there", called(without_other_target)))
     }
 
     fn deregister(&mut self, host: &Host, instance: &Instance) -> HostPlan {
@@ -365,7 +369,8 @@ impl<'a> Planner<'a> {
     }
 }
 
-fn has_entry(host: &Host) -> bool {
+/// Whether the host's cluster names a load balancer in its `balancers`.
+fn has_cluster_balancer(host: &Host) -> bool {
     host.memberships.iter().any(|membership| membership.source == Source::Cluster)
 }
 

@@ -126,7 +126,7 @@ impl Listing {
 #[derive(Clone, Debug)]
 pub struct ReadError {
     pub why: String,
-    /// Whether it ends without a person, as throttling does.
+    /// Whether the error ends by itself, as throttling does.
     pub is_transient: bool,
 }
 

@@ -3,7 +3,7 @@
 //! A host has joined or left only when a read says so; an accepted call proves nothing.
 //!
 //! For a cordon or a drain, an instance of an Auto Scaling group leaves through standby, because the group may terminate an
-//! instance that is only deregistered. For its health it is only deregistered: standby would either lower the group's desired
+//! instance that is only deregistered. An unhealthy instance is only deregistered: standby would either lower the group's desired
 //! capacity, or raise it when the instance returns, and would keep the group from replacing a broken instance.
 //!
 //! - `input`: what AWS reports. `target_state`: when a target has joined or left. `history`: what no read shows.
@@ -73,7 +73,7 @@ pub enum Call {
 pub struct HostPlan {
     /// In order. A call that fails does not stop the others.
     pub calls: Vec<Call>,
-    /// What holds once the calls have succeeded.
+    /// The host's attachment once the calls have succeeded.
     pub attachment: Attachment,
 }
 
@@ -86,7 +86,7 @@ pub struct Plan {
     /// The calls that copy moved limits to their groups, for a control plane that is restored from an older backup. They come
     /// first, and may fail.
     pub tags: Vec<Call>,
-    /// Only the hosts that need a call or have another attachment.
+    /// Only the hosts that need a call, or whose attachment changes.
     pub hosts: BTreeMap<Name, HostPlan>,
     /// The calls that restore the sizes of groups, and deregister the addresses of terminated instances.
     pub restorations: Vec<Call>,

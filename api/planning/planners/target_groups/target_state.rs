@@ -87,7 +87,7 @@ impl TargetState {
     }
 }
 
-/// What messages call a load balancer.
+/// The name of a load balancer in messages, such as `target group web`.
 pub fn called(balancer: &Balancer) -> String {
     match balancer {
         Balancer::Classic(name) => format!("load balancer {name}"),

@@ -1,5 +1,5 @@
 //! A machine that joins its load balancers at its launch, or leaves them at its removal. Its run makes these rounds, and not the
-//! leader, because a leader of 0.3.0 looks only after machines in service.
+//! leader, because a leader of 0.3.0 handles only machines in service.
 
 use rscaler_command::Attachment;
 use rscaler_model::target_groups::Withdrawals;
@@ -57,10 +57,10 @@ impl Transition {
         planned.hosts.into_values().flat_map(|host| host.calls).collect()
     }
 
-    /// `None` once it has joined or left.
+    /// Why the machine has not joined or left yet. `None` once it has.
     ///
     /// # Errors
-    /// Why it will never join.
+    /// The reason why it can't join unless a person changes a load balancer.
     pub fn why_unfinished(&self, instance: &Instance) -> Result<Option<String>, String> {
         let mut first = None;
         for listing in &instance.listings {

@@ -45,32 +45,7 @@ pub fn plan(baseline: &Baseline, found: &Found, round: u64) -> Vec<PlannedChange
     for (&trigger, stored) in &baseline.alerts {
         let wanted = wanted_alerts(trigger, &found.troubles, stored);
         for (&id, trouble) in &wanted {
-            // A pending alert fires only if it is raised again.
-            let is_pending = stored.get(&id).is_some_and(|stored_alert| {
-                !stored_alert.phase.is_active() && stored_alert.alert.passing_since.is_none()
-            });
-            if trouble.is_deferred && is_pending {
-                continue;
-            }
-            let mut alert = alert_of(trigger, trouble);
-            if trouble.keeps_severity
-                && let Some(old) = stored.get(&id).filter(|stored_alert| stored_alert.phase.is_active())
-            {
-                alert.labels.insert("severity".to_string(), old.alert.label("severity").to_string());
-            }
-            alert.has_relapsed = stored
-                .get(&id)
-                .is_some_and(|old| old.alert.has_relapsed || old.alert.passing_since.is_some());
-            let is_news = stored.get(&id).is_none_or(|old| {
-                is_due(old.phase, trigger, baseline.now)
-                    || old.alert.passing_since.is_some()
-                    || old.alert.labels != alert.labels
-                    || round.is_multiple_of(REWORDING_ROUNDS) && is_reworded(&old.alert, &alert)
-            });
-            if is_news && let Some(premises) = premises_of(trouble, baseline) {
-                let operation = Operation::RaiseAlert { trigger: trigger.name(), id, alert: Arc::new(alert) };
-                changes.push(PlannedChange { premises, operation });
-            }
+            changes.extend(raise(baseline, trigger, id, trouble, stored.get(&id), round));
         }
         if found.incomplete.contains(&trigger) {
             continue;
@@ -78,23 +53,70 @@ pub fn plan(baseline: &Baseline, found: &Found, round: u64) -> Vec<PlannedChange
         let own = found.troubles.iter().filter(|trouble| trouble.trigger == Some(trigger));
         let present: BTreeSet<u64> = own.map(|trouble| id_of(trigger, trouble)).collect();
         for (&id, old) in stored {
-            if wanted.contains_key(&id) || !has_known_cause(&old.alert) {
-                continue;
+            if !wanted.contains_key(&id) && has_known_cause(&old.alert) {
+                changes.extend(end(trigger, id, old, present.contains(&id), baseline.now));
             }
-            let stays = !present.contains(&id) && intermittent::awaits_confirmation(old, baseline.now);
-            let operation = if !stays {
-                Operation::EndAlert { trigger: trigger.name(), id }
-            } else if old.alert.passing_since.is_none() {
-                let mut alert = Arc::clone(&old.alert);
-                Arc::make_mut(&mut alert).passing_since = Some(baseline.now);
-                Operation::RaiseAlert { trigger: trigger.name(), id, alert }
-            } else {
-                continue;
-            };
-            changes.push(PlannedChange { premises: Vec::new(), operation });
         }
     }
     changes
+}
+
+/// Raises or updates the alert of a trouble. Returns `None` if nothing has to be stored in this round.
+fn raise(
+    baseline: &Baseline,
+    trigger: BuiltIn,
+    id: u64,
+    trouble: &Trouble,
+    stored: Option<&StoredAlert>,
+    round: u64,
+) -> Option<PlannedChange> {
+    // A pending alert fires only if it is raised again. So skipping a deferred trouble keeps its alert pending.
+    let is_pending = stored.is_some_and(|old| !old.phase.is_active() && old.alert.passing_since.is_none());
+    if trouble.is_deferred && is_pending {
+        return None;
+    }
+    let mut alert = alert_of(trigger, trouble);
+    if trouble.keeps_severity
+        && let Some(old) = stored.filter(|old| old.phase.is_active())
+    {
+        alert.labels.insert("severity".to_string(), old.alert.label("severity").to_string());
+    }
+    alert.has_relapsed =
+        stored.is_some_and(|old| old.alert.has_relapsed || old.alert.passing_since.is_some());
+    let must_store = stored.is_none_or(|old| {
+        is_due(old.phase, trigger, baseline.now)
+            || old.alert.passing_since.is_some()
+            || old.alert.labels != alert.labels
+            || round.is_multiple_of(REWORDING_ROUNDS) && is_reworded(&old.alert, &alert)
+    });
+    if !must_store {
+        return None;
+    }
+    let premises = premises_of(trouble, baseline)?;
+    let operation = Operation::RaiseAlert { trigger: trigger.name(), id, alert: Arc::new(alert) };
+    Some(PlannedChange { premises, operation })
+}
+
+/// Ends an alert that is no longer wanted. If its trouble is gone but further readings must confirm that, the alert stays, and
+/// records since when its check passes.
+fn end(
+    trigger: BuiltIn,
+    id: u64,
+    old: &StoredAlert,
+    has_trouble: bool,
+    now: Timestamp,
+) -> Option<PlannedChange> {
+    let stays = !has_trouble && intermittent::awaits_confirmation(old, now);
+    let operation = if !stays {
+        Operation::EndAlert { trigger: trigger.name(), id }
+    } else if old.alert.passing_since.is_none() {
+        let mut alert = Arc::clone(&old.alert);
+        Arc::make_mut(&mut alert).passing_since = Some(now);
+        Operation::RaiseAlert { trigger: trigger.name(), id, alert }
+    } else {
+        return None;
+    };
+    Some(PlannedChange { premises: Vec::new(), operation })
 }
 
 /// The trouble behind each alert that a trigger should have. Of several troubles with one id, the first uninhibited one counts.
@@ -118,6 +140,7 @@ fn wanted_alerts<'a>(
     wanted
 }
 
+/// Whether a pending alert has lasted for its trigger's `for`.
 fn is_due(phase: Phase, trigger: BuiltIn, now: Timestamp) -> bool {
     matches!(phase, Phase::Pending { since, gaps } if hold::held(since, gaps, now) >= trigger.hold())
 }

@@ -96,7 +96,7 @@ causes! {
     AtMaximum { wanted: u32, max: u32 } => Scaling, Warning, "at-maximum", ScalingBlocked;
     /// `failure` is that of the first balancer.
     BalancersFail { balancers: Vec<BalancerId>, failure: ScalingFailure } => Scaling, Warning, "balancers", OutOfService;
-    /// It needs no alert: the run fails at its timeout.
+    /// A run for these balancers is slow. That needs no alert, because the run fails at its timeout.
     BalancersLag { balancers: Vec<BalancerId>, run: RunId } => Scaling, Warning, "balancers-lag";
     BalancersDiffer { balancers: Vec<BalancerId> } => Scaling, Warning, "balancers", OutOfService;
     AttachmentFails { host: Name, why: String } => Scaling, Warning, "balancers", OutOfService;
@@ -105,7 +105,7 @@ causes! {
     Unhealthy { hosts: Hosts, is_kept: bool } => Scaling, Warning, "unhealthy", OutOfService;
     HealthUnconfirmed { hosts: Hosts } => Scaling, Warning, "unhealthy", OutOfService;
     AllUnhealthy => Scaling, Warning, "unhealthy", OutOfService;
-    /// The cluster's planner can't end this by itself.
+    /// The cluster's planner reports a condition that may last until a person acts.
     Unsettled { reason: Reason } => Scaling, Warning, "unhealthy", OutOfService;
     ServesAsFallback { host: Name } => Scaling, Warning, "unhealthy", OutOfService;
     Outdated { hosts: Hosts, why: Option<String> } => Scaling, Warning, "outdated", OutOfService;

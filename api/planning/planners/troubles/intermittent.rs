@@ -17,9 +17,10 @@ use super::alerts::StoredAlert;
 const NEXT_READING_MAX: Duration = Duration::from_secs(180);
 /// The time in which a result reaches the planner.
 const REPORT_DELAY: Duration = Duration::from_secs(5);
+/// After a relapse, the check must pass for this many readings, within the two limits below.
 const READINGS_AFTER_RELAPSE: u32 = 4;
-const CALM_MIN: Duration = Duration::from_secs(60);
-const CALM_MAX: Duration = Duration::from_secs(300);
+const PASSING_TIME_MIN: Duration = Duration::from_secs(60);
+const PASSING_TIME_MAX: Duration = Duration::from_secs(300);
 
 /// Whether an alert stays although its trouble is absent.
 pub(super) fn awaits_confirmation(stored: &StoredAlert, now: Timestamp) -> bool {
@@ -31,7 +32,7 @@ pub(super) fn awaits_confirmation(stored: &StoredAlert, now: Timestamp) -> bool 
     match stored.phase {
         Phase::Pending { since, gaps } => gaps + passing_for < hold::held(since, gaps, passing_since),
         _ if stored.alert.has_relapsed => {
-            passing_for < (next_reading * READINGS_AFTER_RELAPSE).clamp(CALM_MIN, CALM_MAX)
+            passing_for < (next_reading * READINGS_AFTER_RELAPSE).clamp(PASSING_TIME_MIN, PASSING_TIME_MAX)
         }
         _ => passing_for < next_reading + REPORT_DELAY,
     }

@@ -1,4 +1,4 @@
-//! The one list of what the control plane knows to be wrong.
+//! Finds *troubles*: the problems that the control plane knows of. All pages, commands and built-in alerts use this one list.
 //!
 //! ```text
 //! Observed --finders--> Trouble, with its Cause --+--wording--> the API, doctor, status, the page

@@ -9,18 +9,19 @@ const STATUS_METRICS: [&str; 3] = ["up", "probe_success", "rscaler_check_failure
 /// Expressions use this metric only to select counters, so it is ignored as an input.
 const COUNTER_INFO: &str = "rscaler_counter_info";
 /// An input that looks further back than this does not show the current status, because it may still match an earlier outage.
-const REACH_MS_MAX: i64 = 900_000;
+const LOOKBACK_MS_MAX: i64 = 900_000;
 
 /// The signal of all alerts of an expression. `counter` looks up a stored counter.
 pub fn of<'a>(inputs: &Inputs, counter: impl Fn(&Name) -> Option<&'a Counter>) -> Option<Signal> {
-    let measured = Vec::from_iter(inputs.selectors.iter().filter(|input| exact(input, NAME) != COUNTER_INFO));
+    let measured =
+        Vec::from_iter(inputs.selectors.iter().filter(|input| exact_value(input, NAME) != COUNTER_INFO));
     let first = of_input(measured.first()?, &counter);
     let has_own_labels =
         !["job", "instance", "node"].into_iter().any(|label| inputs.made_labels.contains(label));
     if first.is_some() && has_own_labels && measured.iter().all(|input| of_input(input, &counter) == first) {
         return first;
     }
-    measured.iter().any(|input| exact(input, NAME).starts_with("probe_")).then_some(Signal::Probe)
+    measured.iter().any(|input| exact_value(input, NAME).starts_with("probe_")).then_some(Signal::Probe)
 }
 
 /// `None` unless the input is the present status of checks.
@@ -29,12 +30,12 @@ fn of_input<'a>(input: &Input, counter: &impl Fn(&Name) -> Option<&'a Counter>) 
         Need::Latest => 0,
         Need::One(ms) | Need::Two(ms) | Need::Whole(ms) | Need::Unbroken(ms) => ms,
     };
-    if range_ms + input.kept_ms + input.offset_ms > REACH_MS_MAX {
+    if range_ms + input.kept_ms + input.offset_ms > LOOKBACK_MS_MAX {
         return None;
     }
-    let metric = exact(input, NAME);
+    let metric = exact_value(input, NAME);
     if STATUS_METRICS.contains(&metric) {
-        return Some(Signal::Check(Name::new(exact(input, "job")).ok()));
+        return Some(Signal::Check(Name::new(exact_value(input, "job")).ok()));
     }
     let name = Name::new(metric).ok()?;
     let is_plugin = matches!(&counter(&name)?.source, CounterSource::Ssh(ssh) if ssh.parse == Parse::Nagios);
@@ -42,7 +43,7 @@ fn of_input<'a>(input: &Input, counter: &impl Fn(&Name) -> Option<&'a Counter>) 
 }
 
 /// The only value that a selector allows for a label. Empty if it allows several.
-fn exact<'a>(input: &'a Input, label: &str) -> &'a str {
+fn exact_value<'a>(input: &'a Input, label: &str) -> &'a str {
     input
         .matchers
         .iter()

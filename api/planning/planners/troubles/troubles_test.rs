@@ -304,7 +304,7 @@ fn with_alert(phase: Phase, reason: &str) -> Baseline {
 }
 
 #[test]
-fn a_plan_has_only_the_difference_and_ends_alerts_only_on_evidence() {
+fn a_plan_has_only_the_difference_and_ends_only_alerts_whose_end_is_known() {
     let none = without_alerts();
     let pending = with_alert(Phase::Pending { since: hour(1), gaps: Duration::ZERO }, "ReadingFails");
     let due = with_alert(Phase::Pending { since: hour(0), gaps: Duration::ZERO }, "ReadingFails");

@@ -228,8 +228,8 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
             hosts.first
         ),
         Cause::Unhealthy { hosts, is_kept } => {
-            let fate = if *is_kept { " rscaler replaces only machines that it has made." } else { "" };
-            format!("The health check fails on host {hosts}.{fate}")
+            let note = if *is_kept { " rscaler replaces only machines that it has made." } else { "" };
+            format!("The health check fails on host {hosts}.{note}")
         }
         Cause::HealthUnconfirmed { hosts } => {
             format!("Only a healthy reading brings host {hosts} back into service.")

@@ -132,7 +132,7 @@ fn of_inventory(Inventory { full, restricted, .. }: &Inventory) -> Vec<Cause> {
         causes.push(Cause::InventoryFails { why, full_why });
     }
     match restricted.doubt.clone() {
-        // A group may well have no host, and nothing depends on the answer.
+        // This needs no alert: a group may be empty on purpose, and no host would be deleted.
         Some(why) if restricted.missing.is_empty() => causes.push(Cause::InventoryEmpty { why }),
         Some(why) => causes.push(Cause::InventoryShrinks { missing: restricted.missing.clone(), why }),
         None => {}

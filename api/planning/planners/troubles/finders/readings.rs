@@ -79,7 +79,7 @@ pub struct MinorityError {
     pub statuses: Vec<(String, u16)>,
 }
 
-/// Another alert reports a failing reading, or its cause.
+/// Another alert that already reports a failing reading, or its cause.
 pub struct Reported {
     /// `None` for a built-in trigger.
     pub trigger: Option<Name>,
@@ -110,7 +110,7 @@ pub fn find(all: &Readings, now: Timestamp) -> Vec<Trouble> {
     let of_clusters = all.of_clusters.iter().filter_map(|reading| of_cluster(all, reading));
     let certificates = all.certificates.iter().filter_map(|certificate| of_certificate(all, certificate));
     let of_minorities = all.minority_errors.iter().map(|MinorityError { source, site, statuses }| {
-        at(source, Cause::SiteFailsForSome { site: site.clone(), statuses: statuses.clone() })
+        trouble_at(source, Cause::SiteFailsForSome { site: site.clone(), statuses: statuses.clone() })
     });
     on_hosts.chain(of_servers).chain(of_clusters).chain(of_minorities).chain(certificates).collect()
 }
@@ -119,7 +119,7 @@ pub fn is_probe(counter: &Counter) -> bool {
     matches!(&counter.source, CounterSource::Scrape(scrape) if scrape.probe)
 }
 
-fn at(source: &Source, cause: Cause) -> Trouble {
+fn trouble_at(source: &Source, cause: Cause) -> Trouble {
     let trouble = Trouble::new(cause).in_cluster(&source.cluster).about(Kind::Counter, &source.counter);
     Trouble { node: source.node.clone(), ..trouble }
 }
@@ -137,7 +137,7 @@ fn of_host(all: &Readings, reading: &HostReading, now: Timestamp) -> Option<Trou
     let HostReading { source, status, .. } = reading;
     let counter = all.counter(source)?;
     let kind = status.failure.as_ref().map(|(kind, _)| *kind);
-    if is_by_servers(reading) {
+    if fails_only_for_servers(reading) {
         return None;
     }
     let cause = if let Some(failure) = CheckFailure::of(status, now) {
@@ -155,13 +155,13 @@ fn of_host(all: &Readings, reading: &HostReading, now: Timestamp) -> Option<Trou
         keeps_severity: reading.fails_with_host && (is_explained || failing_for < BRIEF_OUTAGE),
         is_inhibited: !reading.is_set_up || reading.is_cordoned,
         is_caused_by_host: reading.fails_with_host,
-        ..at(source, cause)
+        ..trouble_at(source, cause)
     };
     Some(with_report(trouble, reading.reported.as_ref()))
 }
 
 /// Whether the reading has only failed for single servers, each of which has its own trouble.
-fn is_by_servers(reading: &HostReading) -> bool {
+fn fails_only_for_servers(reading: &HostReading) -> bool {
     !reading.servers.is_empty() && matches!(reading.status.failure, Some((FailureKind::Incomplete, _)))
 }
 
@@ -169,11 +169,11 @@ fn of_server(reading: &HostReading, server: &FailingServer) -> Trouble {
     let FailingServer { name, why, has_grant, reported } = server;
     let cause = Cause::ServerFails { server: name.clone(), why: why.clone(), has_grant: *has_grant };
     // While the whole reading fails, nothing shows that the server has recovered, or that it has not.
-    let is_unknown = !is_by_servers(reading);
+    let is_unknown = !fails_only_for_servers(reading);
     let trouble = Trouble {
         is_inhibited: is_unknown || !reading.is_set_up || reading.is_cordoned,
         is_caused_by_host: reading.fails_with_host,
-        ..at(&reading.source, cause)
+        ..trouble_at(&reading.source, cause)
     };
     with_report(trouble, reported.as_ref())
 }
@@ -185,10 +185,10 @@ fn of_cluster(all: &Readings, reading: &ClusterReading) -> Option<Trouble> {
     if matches!(counter.source, CounterSource::Query(_))
         && let Some(reader) = reader.clone()
     {
-        return Some(at(source, Cause::QueryFails { why, reader }));
+        return Some(trouble_at(source, Cause::QueryFails { why, reader }));
     }
     let cause = Cause::ClusterReadingFails { why, is_critical: is_probe(counter) };
-    Some(with_report(at(source, cause), reported.as_ref()))
+    Some(with_report(trouble_at(source, cause), reported.as_ref()))
 }
 
 fn of_certificate(all: &Readings, certificate: &Certificate) -> Option<Trouble> {
@@ -196,16 +196,16 @@ fn of_certificate(all: &Readings, certificate: &Certificate) -> Option<Trouble> 
     let has_ended = *days_left < 0.0;
     let is_verified =
         matches!(&all.counter(source)?.source, CounterSource::Scrape(scrape) if !scrape.insecure);
-    // A trusted site may also send an expired certificate of an authority, which no client needs.
+    // If a verifying probe still succeeds, the expired certificate is that of an authority which no client needs.
     let is_unused = has_ended && is_verified && !has_probe_failed;
     if *days_left >= CERTIFICATE_DAYS_MIN || is_unused {
         return None;
     }
-    let told_by = stored_triggers::watching_certificate(&all.triggers, certificate);
+    let watching_trigger = stored_triggers::watching_certificate(&all.triggers, certificate);
     let site = labels.get("instance").cloned().unwrap_or_default();
     Some(Trouble {
-        is_inhibited: told_by.is_some() || has_ended && *has_probe_failed,
-        told_by,
-        ..at(source, Cause::CertificateEnds { site, days_left: *days_left })
+        is_inhibited: watching_trigger.is_some() || has_ended && *has_probe_failed,
+        told_by: watching_trigger,
+        ..trouble_at(source, Cause::CertificateEnds { site, days_left: *days_left })
     })
 }

@@ -180,19 +180,25 @@ pub fn find(cluster: &Cluster) -> Vec<Trouble> {
     troubles.collect()
 }
 
+/// The built-in trigger that reports a cause in this cluster. It differs from the table of causes if the cluster has no policy, and
+/// is `None` if the fault has no effect, as in a dry run.
 fn trigger_of(cluster: &Cluster, cause: &Cause) -> Option<BuiltIn> {
-    let usual = cause.trigger()?;
+    let default_trigger = cause.trigger()?;
     let Some(policy) = &cluster.policy else {
-        return Some(if usual == BuiltIn::ScalingBlocked { BuiltIn::OutOfService } else { usual });
+        return Some(if default_trigger == BuiltIn::ScalingBlocked {
+            BuiltIn::OutOfService
+        } else {
+            default_trigger
+        });
     };
-    let has_effect = match (cause, usual) {
+    let has_effect = match (cause, default_trigger) {
         (Cause::Stranded { .. }, _) | (_, BuiltIn::ReleasesDiffer) => true,
         (_, BuiltIn::OutOfService) => !policy.is_dry_run || cluster.service.is_own,
         // A schedule may empty a cluster each night, and then no host has data.
         (Cause::RuleWithoutData { .. }, _) => !policy.is_dry_run && policy.has_hosts,
         _ => !policy.is_dry_run,
     };
-    has_effect.then_some(usual)
+    has_effect.then_some(default_trigger)
 }
 
 /// Whether the cause is expected, or follows from another one that has its own alert.
@@ -204,7 +210,7 @@ fn is_inhibited(cluster: &Cluster, cause: &Cause, all: &[Cause]) -> bool {
         {
             true
         }
-        // The machine that was tried has failed like all others.
+        // The trial machine has failed for the same reason as all other hosts.
         Cause::LaunchFails { .. } => {
             all.iter().any(|other| matches!(other, Cause::AllUnhealthy) && !is_inhibited(cluster, other, all))
         }
@@ -285,7 +291,7 @@ fn of_balancers_and_provider(cluster: &Cluster) -> impl Iterator<Item = Cause> {
 }
 
 /// The first matching host, and a summary of all matching hosts.
-fn select<'a>(hosts: &[&'a Host], matches: fn(&Host) -> bool) -> Option<(&'a Host, Hosts)> {
+fn first_and_all_matching<'a>(hosts: &[&'a Host], matches: fn(&Host) -> bool) -> Option<(&'a Host, Hosts)> {
     let mut selected = hosts.iter().copied().filter(|host| matches(host));
     let first = selected.next()?;
     Some((first, Hosts { first: first.name.clone(), more: selected.count() }))
@@ -296,21 +302,21 @@ fn of_hosts(cluster: &Cluster) -> Vec<Cause> {
     let mut causes = Vec::new();
     let mut candidates: Vec<&Host> = cluster.hosts.iter().filter(|host| !host.is_cordoned).collect();
     // A host stays stranded during the run that repairs it.
-    if let Some((first, hosts)) = select(&candidates, |host| host.stranded_by.is_some())
+    if let Some((first, hosts)) = first_and_all_matching(&candidates, |host| host.stranded_by.is_some())
         && let Some((run, job)) = first.stranded_by.clone()
     {
         causes.push(Cause::Stranded { hosts, run, job });
     }
     candidates.retain(|host| host.should_serve && host.stranded_by.is_none());
-    if let Some((first, hosts)) = select(&candidates, |host| host.is_named_unhealthy) {
+    if let Some((first, hosts)) = first_and_all_matching(&candidates, |host| host.is_named_unhealthy) {
         causes.push(Cause::Unhealthy { hosts, is_kept: !first.has_machine && cluster.policy.is_some() });
     }
     if let Some((_, hosts)) =
-        select(&candidates, |host| host.awaits_healthy_reading && !host.is_named_unhealthy)
+        first_and_all_matching(&candidates, |host| host.awaits_healthy_reading && !host.is_named_unhealthy)
     {
         causes.push(Cause::HealthUnconfirmed { hosts });
     }
-    if let Some((first, hosts)) = select(&candidates, |host| host.is_outdated) {
+    if let Some((first, hosts)) = first_and_all_matching(&candidates, |host| host.is_outdated) {
         causes.push(Cause::Outdated { hosts, why: first.release_failure.clone() });
     }
     causes
@@ -336,13 +342,13 @@ fn of_members(service: &Service) -> Vec<Cause> {
     causes
 }
 
-/// A removal that waits for better hosts, although no machine is on its way or warming up.
+/// Finds a removal that waits for better hosts, although no machine is on its way or warming up.
 fn stalled_removal(cluster: &Cluster, policy: &Policy) -> Option<Cause> {
-    let patience = policy.warm_up.saturating_add(WAIT_MAX);
+    let start_up_time = policy.warm_up.saturating_add(WAIT_MAX);
     if cluster
         .machines
         .iter()
-        .any(|machine| machine.stage < MachineStage::InService || machine.age < patience)
+        .any(|machine| machine.stage < MachineStage::InService || machine.age < start_up_time)
     {
         return None;
     }
@@ -398,9 +404,9 @@ fn of_policy(cluster: &Cluster, policy: &Policy) -> Vec<Cause> {
         causes.push(Cause::CannotGrowFromZero);
     }
     // After repeated launch failures, a machine that is still starting does not show that launches work again.
-    let is_short =
+    let lacks_hosts =
         policy.staying < policy.desired || policy.launch_failures_in_row > 1 && !is_complete(cluster, policy);
-    if is_short && let Some(failure) = policy.launch_failure.clone() {
+    if lacks_hosts && let Some(failure) = policy.launch_failure.clone() {
         causes.push(Cause::LaunchFails { failure });
     }
     if !policy.is_dry_run
