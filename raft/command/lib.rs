@@ -553,7 +553,7 @@ pub enum Command {
         /// The host, unless the activity is for the whole cluster.
         node: Option<Name>,
     },
-    /// Stores what a provider has told a restored control plane about its machines.
+    /// Stores what a provider has reported to a restored control plane about its machines.
     #[since(level::PLANS)]
     NoteProvider(restore::ProviderAnswer),
     /// Stores what the leader is about to change at AWS, or that it has undone a change.

@@ -65,7 +65,7 @@ pub struct LaunchedMachine {
     pub token: String,
     /// Its kind and place.
     pub details: String,
-    /// When it was started, if the provider tells that.
+    /// When it was started, if the provider reports that.
     pub started: Option<Timestamp>,
     /// Where its profile registers it.
     pub registered: Vec<Registration>,

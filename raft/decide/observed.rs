@@ -27,6 +27,7 @@ pub struct Cluster {
     pub releases: Releases,
     /// Whether the hosts are still those of a restored backup.
     pub awaits_provider: bool,
+    /// Whether new readings confirm those hosts.
     pub evidence: RestoreVerdict,
 }
 
@@ -116,6 +117,7 @@ pub struct Orders {
     pub is_in_batch: bool,
     /// Whether a job has drained the host, or installs a missed release on it.
     pub is_worked_on: bool,
+    /// Whether a job has left the host broken.
     pub is_stranded: bool,
     /// Whether the host has missed a release.
     pub is_outdated: bool,
@@ -124,6 +126,7 @@ pub struct Orders {
 }
 
 impl Orders {
+    /// Whether a job or a release must run on the host before it can serve again.
     pub fn awaits_job(self) -> bool {
         self.is_stranded || self.is_outdated
     }
@@ -133,6 +136,7 @@ impl Orders {
 pub struct Readings {
     /// Whether the host is among the results of `unhealthy`.
     pub is_named: bool,
+    /// How fresh the readings for the health check are.
     pub sign: Option<Sign>,
     /// Whether the host did not answer the last login attempt.
     pub is_silent: bool,
@@ -152,7 +156,7 @@ pub struct Progress {
     /// Whether scaling has begun the machine's open run, and not a person or a trigger.
     pub is_own_run: bool,
     pub is_cancelled: bool,
-    /// Whether the removal has not got past a failing balancer.
+    /// Whether the removal is still waiting for a failing balancer, and so can be cancelled.
     pub is_reversible: bool,
     /// Filled only for a leaving machine.
     pub is_in_avoided_subnet: bool,
@@ -171,6 +175,7 @@ impl Host {
         self.stage() == MachineStage::InService
     }
 
+    /// Whether the machine is being launched or set up.
     pub fn is_coming(&self) -> bool {
         self.stage() < MachineStage::InService
     }
@@ -179,6 +184,7 @@ impl Host {
         self.stage() == MachineStage::Leaving
     }
 
+    /// Why the machine is to be replaced or removed, if it is.
     pub fn mark(&self) -> Option<ReplaceReason> {
         self.machine.as_ref()?.replace
     }

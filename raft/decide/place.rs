@@ -23,18 +23,17 @@ impl Candidate {
 /// The peer that gets a task. If `home` has room, this is the one, since it has the connection to the node. Otherwise it is
 /// the peer with the most room in proportion; if there are several, the one with the smallest id. `None` if all are full.
 pub fn choose(candidates: &[Candidate], home: Option<PeerId>) -> Option<PeerId> {
-    let free = || candidates.iter().filter(|c| c.has_room());
-    if let Some(home) = free().find(|c| Some(c.peer) == home) {
+    let free = candidates.iter().filter(|c| c.has_room());
+    if let Some(home) = free.clone().find(|c| Some(c.peer) == home) {
         return Some(home.peer);
     }
     // Compares tasks / tasks_max without a division: this is exact, and needs no floats.
-    free()
-        .min_by(|a, b| {
-            let left = u64::from(a.tasks) * u64::from(b.tasks_max);
-            let right = u64::from(b.tasks) * u64::from(a.tasks_max);
-            left.cmp(&right).then(a.peer.cmp(&b.peer))
-        })
-        .map(|c| c.peer)
+    free.min_by(|a, b| {
+        let left = u64::from(a.tasks) * u64::from(b.tasks_max);
+        let right = u64::from(b.tasks) * u64::from(a.tasks_max);
+        left.cmp(&right).then(a.peer.cmp(&b.peer))
+    })
+    .map(|c| c.peer)
 }
 
 #[cfg(test)]

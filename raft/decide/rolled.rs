@@ -38,7 +38,8 @@ impl Kept {
             match kept.last_mut() {
                 // The values of one period may come in parts.
                 Some(last) if last.at == at => {
-                    (last.least, last.greatest) = (last.least.min(least), last.greatest.max(greatest));
+                    last.least = last.least.min(least);
+                    last.greatest = last.greatest.max(greatest);
                 }
                 _ => kept.push(Kept { at, least, greatest }),
             }
@@ -180,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn rollups_tell_of_firings_as_far_as_their_extremes_prove_them() {
+    fn rollups_show_firings_as_far_as_their_extremes_prove_them() {
         use Operator::{Greater, Less, NotEqual};
         let spikes = [(1.0, 1.0), (1.0, 9.0), (6.0, 9.0), (6.0, 9.0), (1.0, 1.0)];
         assert_eq!(fired(Greater, 0, spikes), [(5, Some(20))], "one sample is enough");
@@ -194,7 +195,7 @@ mod tests {
     fn single_samples_are_replayed_as_they_are() {
         let kept =
             Kept::pair(&[(0, 1.0), (300, 2.0), (300, 1.0), (600, 5.0)], &[(0, 3.0), (300, 2.0), (300, 4.0)]);
-        let told: Vec<_> = kept.iter().map(|one| (one.at, one.least, one.greatest)).collect();
-        assert_eq!(told, [(0, 1.0, 3.0), (300, 1.0, 4.0), (600, 5.0, 5.0)]);
+        let extremes: Vec<_> = kept.iter().map(|one| (one.at, one.least, one.greatest)).collect();
+        assert_eq!(extremes, [(0, 1.0, 3.0), (300, 1.0, 4.0), (600, 5.0, 5.0)]);
     }
 }

@@ -443,12 +443,11 @@ fn part(nodes: u32, percent: u32) -> u32 {
 /// How many nodes are needed for `load`, in units of what one node should have. If it is near what `desired` nodes can take, that
 /// is `desired`.
 fn needed(load: f64, desired: u32, tolerance: Tolerance) -> u32 {
-    // The cast saturates at 0 and at `u32::MAX`.
-    let nodes = |load: f64| load.ceil() as u32;
+    // The casts saturate at 0 and at `u32::MAX`.
     if load > f64::from(desired) * tolerance.grow_above {
-        return nodes(load / tolerance.grow_to);
+        return (load / tolerance.grow_to).ceil() as u32;
     }
-    nodes(load / tolerance.shrink_to).min(desired)
+    ((load / tolerance.shrink_to).ceil() as u32).min(desired)
 }
 
 /// A rule in a few words.

@@ -19,14 +19,14 @@ pub struct Group {
 /// peers come first, and the nodes of other groups then balance the load.
 pub fn moves(mut groups: Vec<Group>) -> Vec<(Name, Option<PeerId>)> {
     groups.sort_by_key(|group| group.peers.len());
-    let mut beside: BTreeMap<PeerId, usize> = BTreeMap::new();
+    let mut other_groups_load: BTreeMap<PeerId, usize> = BTreeMap::new();
     let mut all = Vec::new();
     for Group { nodes, peers } in groups {
-        let moves = moves_beside(&beside, &nodes, &peers);
+        let moves = moves_in_group(&other_groups_load, &nodes, &peers);
         let moved: BTreeMap<&Name, Option<PeerId>> = moves.iter().map(|(name, to)| (name, *to)).collect();
-        for (name, has) in &nodes {
-            if let Some(peer) = moved.get(name).copied().unwrap_or(*has) {
-                *beside.entry(peer).or_default() += 1;
+        for (name, current_peer) in &nodes {
+            if let Some(peer) = moved.get(name).copied().unwrap_or(*current_peer) {
+                *other_groups_load.entry(peer).or_default() += 1;
             }
         }
         all.extend(moves);
@@ -34,33 +34,39 @@ pub fn moves(mut groups: Vec<Group>) -> Vec<(Name, Option<PeerId>)> {
     all
 }
 
-/// The moves within one group. `beside` is how many nodes of other groups each peer has.
-fn moves_beside(
-    beside: &BTreeMap<PeerId, usize>,
+/// The moves within one group. `other_groups_load` is how many nodes of other groups each peer has.
+fn moves_in_group(
+    other_groups_load: &BTreeMap<PeerId, usize>,
     nodes: &BTreeMap<Name, Option<PeerId>>,
     peers: &[PeerId],
 ) -> Vec<(Name, Option<PeerId>)> {
     if peers.is_empty() {
-        return nodes.iter().filter(|(_, has)| has.is_some()).map(|(name, _)| (name.clone(), None)).collect();
+        return nodes
+            .iter()
+            .filter(|(_, current_peer)| current_peer.is_some())
+            .map(|(name, _)| (name.clone(), None))
+            .collect();
     }
     let mut loads: BTreeMap<PeerId, Vec<&Name>> = peers.iter().map(|peer| (*peer, Vec::new())).collect();
     let mut unassigned = Vec::new();
-    for (name, has) in nodes {
-        match has.and_then(|peer| loads.get_mut(&peer)) {
+    for (name, current_peer) in nodes {
+        match current_peer.and_then(|peer| loads.get_mut(&peer)) {
             Some(load) => load.push(name),
             None => unassigned.push(name),
         }
     }
     let mut moves = BTreeMap::new();
     for name in unassigned {
-        let (peer, _) = lightest(&loads, beside);
+        let (peer, _) = lightest(&loads, other_groups_load);
         loads.entry(peer).or_default().push(name);
         moves.insert(name.clone(), Some(peer));
     }
     loop {
-        let (light, least) = lightest(&loads, beside);
+        let (light, least) = lightest(&loads, other_groups_load);
         let movable = loads.iter().filter(|(_, load)| !load.is_empty());
-        let heavy = movable.map(|(peer, load)| (weight(*peer, load, beside), std::cmp::Reverse(*peer))).max();
+        let heavy = movable
+            .map(|(peer, load)| (weight(*peer, load, other_groups_load), std::cmp::Reverse(*peer)))
+            .max();
         let Some((most, std::cmp::Reverse(heavy))) = heavy else { break };
         if most <= least + 1 {
             break;
@@ -73,14 +79,17 @@ fn moves_beside(
 }
 
 /// The peer that has the fewest nodes, and how many it has.
-fn lightest(loads: &BTreeMap<PeerId, Vec<&Name>>, beside: &BTreeMap<PeerId, usize>) -> (PeerId, usize) {
-    let least = loads.iter().map(|(peer, load)| (weight(*peer, load, beside), *peer)).min();
+fn lightest(
+    loads: &BTreeMap<PeerId, Vec<&Name>>,
+    other_groups_load: &BTreeMap<PeerId, usize>,
+) -> (PeerId, usize) {
+    let least = loads.iter().map(|(peer, load)| (weight(*peer, load, other_groups_load), *peer)).min();
     least.map(|(weight, peer)| (peer, weight)).unwrap_or_default()
 }
 
 /// How many nodes a peer has, in this group and in the other groups together.
-fn weight(peer: PeerId, load: &[&Name], beside: &BTreeMap<PeerId, usize>) -> usize {
-    load.len() + beside.get(&peer).copied().unwrap_or(0)
+fn weight(peer: PeerId, load: &[&Name], other_groups_load: &BTreeMap<PeerId, usize>) -> usize {
+    load.len() + other_groups_load.get(&peer).copied().unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -139,7 +148,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn loads_differ_by_one_at_most_and_a_second_look_moves_nothing(
+        fn loads_differ_by_one_at_most_and_a_second_pass_moves_nothing(
             count in 0usize..60, first in 1u64..6, second in 1u64..6,
         ) {
             let mut nodes = fleet(count);

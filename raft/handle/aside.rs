@@ -12,7 +12,7 @@ thread_local! {
     static IS_URGENT: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Notes that the futures of this thread must go on while one of them waits for a [`lock`].
+/// Marks this thread as one that must not block. If one of its futures waits long for a [`lock`], another thread runs the others.
 pub fn mark_thread_as_urgent() {
     IS_URGENT.set(true);
 }

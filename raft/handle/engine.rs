@@ -99,21 +99,21 @@ pub struct Member {
 /// Returns the reason if the control plane can't make decisions without this peer's vote, because too few of the other
 /// voters answer. A peer that is not a voter is never needed.
 pub(crate) fn why_needed(members: &[Member], peer: PeerId) -> Option<String> {
-    let voters = || members.iter().filter(|member| member.voter);
-    if !voters().any(|member| member.peer == peer) {
+    let voters = members.iter().filter(|member| member.voter);
+    if !voters.clone().any(|member| member.peer == peer) {
         return None;
     }
-    let others = || voters().filter(|member| member.peer != peer);
-    let left = others().count();
-    let answering = others().filter(|member| member.answers).count();
+    let other_voters = voters.clone().filter(|member| member.peer != peer);
+    let left = other_voters.clone().count();
+    let answering = other_voters.filter(|member| member.answers).count();
     if answering > left / 2 {
         return None;
     }
     if left == 0 {
         return Some(format!("peer {peer} is the only voter: without it nothing could be decided"));
     }
-    let all = voters().count();
-    let up = voters().filter(|member| member.answers).count();
+    let all = voters.clone().count();
+    let up = voters.filter(|member| member.answers).count();
     if up <= all / 2 {
         return Some(format!(
             "only {up} of {all} voters answer, too few to change anything: start others again or, if they are gone for good, \

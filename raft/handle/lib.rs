@@ -35,7 +35,7 @@ pub const PATIENCE: Duration = TIMEOUT;
 
 /// The time of this machine's clock, for commands that are proposed. Code that applies entries uses the replicated
 /// clock instead.
-#[expect(clippy::disallowed_methods, reason = "proposers tell the control plane the time")]
+#[expect(clippy::disallowed_methods, reason = "proposers report the time to the control plane")]
 pub fn wall_clock() -> Timestamp {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
@@ -157,10 +157,10 @@ impl Handle {
         })
     }
 
-    /// Reads the state of this peer, which may lag behind the leader. No command is applied while `look` runs, so it should
+    /// Reads the state of this peer, which may lag behind the leader. No command is applied while `read_state` runs, so it should
     /// only copy what is needed.
-    pub fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
-        self.replica.read(look)
+    pub fn read<T>(&self, read_state: impl FnOnce(&State) -> T) -> T {
+        self.replica.read(read_state)
     }
 
     /// Waits until [`Handle::read`] sees everything that any peer acknowledged before this call (a linearizable read).

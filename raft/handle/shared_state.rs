@@ -96,9 +96,9 @@ impl SharedState {
         }
     }
 
-    /// Reads the state. No entry is applied while `look` runs, so it should only copy what is needed.
-    pub fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
-        look(&lock(|time| self.state.try_read_for(time), || self.state.read()))
+    /// Reads the state. No entry is applied while `read_state` runs, so it should only copy what is needed.
+    pub fn read<T>(&self, read_state: impl FnOnce(&State) -> T) -> T {
+        read_state(&lock(|time| self.state.try_read_for(time), || self.state.read()))
     }
 
     /// For the storage layer, which takes changed rows and confirms blocks of samples. `work` must not change anything that

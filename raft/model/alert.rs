@@ -86,7 +86,7 @@ impl Alert {
         self.labels.iter().chain(&self.annotations).map(|(name, text)| name.len() + text.len()).sum()
     }
 
-    /// The labels that tell it from other alerts of its node, such as `device=sda, mountpoint=/var`.
+    /// The labels that distinguish it from other alerts of its node, such as `device=sda, mountpoint=/var`.
     pub fn own_labels(&self) -> String {
         let own = self.labels.iter().filter(|(name, value)| self.is_own_label(name, value));
         let pairs: Vec<_> = own.map(|(name, value)| format!("{name}={value}")).collect();

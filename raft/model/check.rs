@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{Counter, CounterSource, Parse, Timestamp, stored};
 use rscaler_series::QuotaExceeded;
 
-/// How the last reading of a counter on a node went. It tells users why a series has no data.
+/// How the last reading of a counter on a node went. It shows users why a series has no data.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct CheckStatus {

@@ -40,7 +40,7 @@ impl Event {
     /// How many events are kept besides the audit trail.
     pub const KEPT_MAX: usize = 20_000;
 
-    /// Whether it tells what a person or a program did, or tried to do, or how an object was updated from its pack.
+    /// Whether it records what a person or a program did, or tried to do, or how an object was updated from its pack.
     pub fn is_audited(&self) -> bool {
         self.origin.actor.is_client()
             || matches!(self.kind, EventKind::LoginFailed(_))

@@ -15,7 +15,7 @@ pub struct FormerNode {
     pub number: u64,
     /// The cluster that it has left.
     pub cluster: Name,
-    /// The [`super::Meta::uid`] of that cluster, which tells it from a later one of the same name.
+    /// The [`super::Meta::uid`] of that cluster, which distinguishes it from a later one of the same name.
     pub cluster_uid: u64,
     /// The labels that it had last. Grants may depend on them.
     pub labels: BTreeMap<String, String>,

@@ -159,7 +159,7 @@ pub struct IncidentEntry {
     pub run: Option<RunId>,
     /// How that run has ended.
     pub outcome: Option<RunState>,
-    /// The first lines of evidence, the last lines of a repair, or what a message has said.
+    /// The first lines of evidence, the last lines of a repair, or the text of a message.
     pub output: String,
 }
 

@@ -1,4 +1,4 @@
-//! Notifications: messages that tell people what fires, recovers or has failed.
+//! Notifications: messages that report to people what fires, recovers or has failed.
 
 use std::time::Duration;
 

@@ -16,7 +16,7 @@ impl ServiceUrl {
     pub const FORM: &'static str = "service:jmx:rmi:///jndi/rmi://HOST:PORT/jmxrmi";
 
     /// Parses a URL and replaces `{host}` by `host`. Returns `None` for other formats. A host before `/jndi/` is ignored, as
-    /// in Java, because the registry tells the address of the agent itself.
+    /// in Java, because the registry returns the address of the agent itself.
     pub fn parse(url: &str, host: &str) -> Option<ServiceUrl> {
         let rest = url.trim().strip_prefix("service:jmx:rmi://")?;
         let (_, registry) = rest.split_once("/jndi/rmi://")?;

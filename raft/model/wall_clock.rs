@@ -28,11 +28,11 @@ pub const TOLERANCE: Duration = Duration::from_secs(5);
 /// How long a clock that was set has to keep its new time before it counts.
 pub const SETTLES_AFTER: Duration = Duration::from_secs(60);
 /// Older reports of a clock do not count: their peer no longer has a session.
-const HEARD_FOR: Duration = Duration::from_secs(2);
+const REPORT_AGE_MAX: Duration = Duration::from_secs(2);
 /// How long the wall clock has to run after a jump before data is deleted that is old by the new time.
 pub const BELIEVED_AFTER: Duration = Duration::from_secs(7 * 24 * 3600);
 /// How long a clock has to differ before this is reported. When the leader changes, clocks seem to differ for a moment.
-const TOLD_AFTER: Duration = Duration::from_secs(3);
+const REPORTED_AFTER: Duration = Duration::from_secs(3);
 
 /// A peer's clock has begun to differ from the agreed time, or agrees with it again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -68,7 +68,7 @@ impl PeerClocks {
         let clocks = voters
             .iter()
             .filter_map(|peer| self.peers.get(peer))
-            .filter(|clock| is_heard(clock, now) && clock.counts_from <= now);
+            .filter(|clock| has_recent_report(clock, now) && clock.counts_from <= now);
         if let Some(agreed) = majority(clocks.map(|clock| clock.offset).collect(), voters.len()) {
             self.agreed = Some(agreed);
         }
@@ -92,7 +92,7 @@ impl PeerClocks {
     pub fn compare(&mut self, now: Elapsed) -> Vec<News> {
         let Some(agreed) = self.agreed else { return Vec::new() };
         let mut news = Vec::new();
-        for (peer, clock) in self.peers.iter_mut().filter(|(_, clock)| is_heard(clock, now)) {
+        for (peer, clock) in self.peers.iter_mut().filter(|(_, clock)| has_recent_report(clock, now)) {
             if are_near(agreed, clock.offset) {
                 clock.differs_since = None;
                 if std::mem::take(&mut clock.is_wrong) {
@@ -100,7 +100,7 @@ impl PeerClocks {
                 }
             } else {
                 let since = *clock.differs_since.get_or_insert(now);
-                if !clock.is_wrong && now.since(since) >= TOLD_AFTER {
+                if !clock.is_wrong && now.since(since) >= REPORTED_AFTER {
                     clock.is_wrong = true;
                     news.push(News { peer: *peer, ahead_ms: Some(clock.offset.saturating_sub(agreed)) });
                 }
@@ -127,8 +127,8 @@ pub fn expiry(before: Timestamp, wall: Timestamp, step: Duration, steady: Durati
     if is_new || steady >= BELIEVED_AFTER { wall } else { (before + step * 2).min(wall) }
 }
 
-fn is_heard(clock: &PeerClock, now: Elapsed) -> bool {
-    now.since(clock.heard) <= HEARD_FOR
+fn has_recent_report(clock: &PeerClock, now: Elapsed) -> bool {
+    now.since(clock.heard) <= REPORT_AGE_MAX
 }
 
 /// The median of `offsets`, if a majority of `voters` has offsets that are near each other.
@@ -238,7 +238,7 @@ mod tests {
         for (voters, heard, follows) in [(1, 1, true), (3, 1, false), (3, 2, true), (3, 3, true)] {
             let mut plane = Plane::new(&vec![0; voters]);
             plane.pass(10_000, &vec![0; voters]);
-            plane.now = plane.now + HEARD_FOR * 2;
+            plane.now = plane.now + REPORT_AGE_MAX * 2;
             let late = vec![30 * DAY_MS; heard];
             plane.say(&late, true);
             plane.pass(400, &late);
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_clock_is_told_once_and_so_is_its_end() {
+    fn a_wrong_clock_is_reported_once_and_so_is_its_end() {
         let mut plane = Plane::new(&[0, 0, 0]);
         plane.pass(10_000, &[0, 0, 0]);
         plane.pass(2_000, &[0, 0, 9_000]);
@@ -257,13 +257,13 @@ mod tests {
         plane.pass(600_000, &[0, 0, 9_000]);
         assert_eq!(plane.clocks.error_of(PeerId(3)), Some(9_000));
         plane.pass(10_000, &[0, 0, 100]);
-        let told = |ahead_ms| News { peer: PeerId(3), ahead_ms };
-        assert_eq!(plane.news, [told(Some(9_000)), told(None)]);
+        let reported = |ahead_ms| News { peer: PeerId(3), ahead_ms };
+        assert_eq!(plane.news, [reported(Some(9_000)), reported(None)]);
         assert_eq!(plane.clocks.error_of(PeerId(3)), None);
     }
 
     #[test]
-    fn a_clock_that_is_a_little_late_stops_the_time_and_never_turns_it() {
+    fn a_clock_that_is_a_little_late_stops_the_time_and_never_sets_it_back() {
         let mut plane = Plane::new(&[4_000, 0, 0]);
         plane.pass(10_000, &[4_000, 0, 0]);
         let before = plane.wall;

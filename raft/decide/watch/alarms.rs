@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use super::{
-    AlarmKey, EVIDENCE_MAX, Environment, Mode, SUBJECTS_AT_ONCE_MAX, Subject, TriggerEvent, Watch, evidence,
+    AlarmKey, Environment, FIRING_SAMPLES_MAX, Mode, SUBJECTS_AT_ONCE_MAX, Subject, TriggerEvent, Watch,
+    evidence,
 };
 use rscaler_model::{Aggregate, Alarm, Evidence, Held, Name, Operator, Per, Phase, RunId, Timestamp};
 
@@ -79,7 +80,7 @@ impl Watch {
         alarm.run = None;
         alarm.refused = None;
         self.changed.alarms.insert(unit.clone());
-        let evidence = self.evidence_of(subjects, env);
+        let evidence = self.firing_samples(subjects, env);
         out.push(TriggerEvent::Fired { unit: unit.clone(), node, at, evidence });
     }
 
@@ -169,7 +170,7 @@ impl Watch {
         self.held.retain(|unit| alarms.get(unit).is_some_and(|alarm| alarm.held.is_some()));
         let held: Vec<AlarmKey> = self.held.iter().cloned().collect();
         for unit in &held {
-            self.look_again(unit, env, out);
+            self.recheck_held_alarm(unit, env, out);
         }
         self.held_due =
             held.iter().map(|unit| self.due_again(unit, env)).min().unwrap_or(Timestamp(i64::MAX));
@@ -196,7 +197,7 @@ impl Watch {
         matches!(last, Some(Subject::Silence { .. } | Subject::Result { .. }))
     }
 
-    fn look_again(&mut self, unit: &AlarmKey, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
+    fn recheck_held_alarm(&mut self, unit: &AlarmKey, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
         let Some(active) = self.active.get(unit) else { return };
         let Some(alarm) = self.alarms.get(unit) else { return };
         if alarm.raised {
@@ -258,7 +259,7 @@ impl Watch {
         let free = self.firing(unit).find(|subject| self.window_of_steps(subject, env).is_none()).cloned();
         if let Some(subject) = free {
             let node = self.node_of(&subject).cloned();
-            let evidence = self.evidence_of(&[subject], env);
+            let evidence = self.firing_samples(&[subject], env);
             self.alarms.entry(unit.clone()).or_default().held = None;
             self.changed.alarms.insert(unit.clone());
             out.push(TriggerEvent::StepsDue { unit: unit.clone(), node, evidence });
@@ -288,7 +289,7 @@ impl Watch {
         env: &impl Environment,
     ) -> Option<(Option<Name>, Vec<Evidence>)> {
         let subject = self.firing(unit).find(|subject| is_wanted(self.node_of(subject)))?;
-        Some((self.node_of(subject).cloned(), self.evidence_of(std::slice::from_ref(subject), env)))
+        Some((self.node_of(subject).cloned(), self.firing_samples(std::slice::from_ref(subject), env)))
     }
 
     fn firing(&self, unit: &AlarmKey) -> impl Iterator<Item = &Subject> {
@@ -334,12 +335,12 @@ impl Watch {
         }
     }
 
-    /// The evidence for a firing: for the first subject, all samples since its condition held; for others, the last one. If
-    /// `aggregate` is over the cluster, the value that was compared comes first.
-    fn evidence_of(&self, subjects: &[Subject], env: &impl Environment) -> Vec<Evidence> {
+    /// The samples that are recorded with a firing: for the first subject, all samples since its condition held; for others, the
+    /// last one. If `aggregate` is over the cluster, the value that was compared comes first.
+    fn firing_samples(&self, subjects: &[Subject], env: &impl Environment) -> Vec<Evidence> {
         let mut found = Vec::new();
         for (position, subject) in subjects.iter().enumerate() {
-            if found.len() >= EVIDENCE_MAX {
+            if found.len() >= FIRING_SAMPLES_MAX {
                 break;
             }
             match subject {
@@ -350,7 +351,7 @@ impl Watch {
                 _ => found.extend(self.samples_of(subject)),
             }
         }
-        found.truncate(EVIDENCE_MAX);
+        found.truncate(FIRING_SAMPLES_MAX);
         found
     }
 
@@ -379,8 +380,8 @@ impl Watch {
         if samples.last() != Some(&latest) {
             samples.push(latest);
         }
-        if samples.len() > EVIDENCE_MAX {
-            samples.drain(1..=samples.len() - EVIDENCE_MAX);
+        if samples.len() > FIRING_SAMPLES_MAX {
+            samples.drain(1..=samples.len() - FIRING_SAMPLES_MAX);
         }
         samples.into_iter().map(|sample| evidence(&member.key, sample)).collect()
     }
@@ -400,8 +401,8 @@ impl Watch {
             }
             Subject::Cluster { condition } => {
                 let positions = self.positions(*condition);
-                let share = EVIDENCE_MAX / positions.len();
-                positions.flat_map(|position| self.telling(position, share)).collect()
+                let share = FIRING_SAMPLES_MAX / positions.len();
+                positions.flat_map(|position| self.supporting_samples(position, share)).collect()
             }
             Subject::Silence { condition, node } => {
                 let condition = usize::from(*condition);
@@ -415,20 +416,20 @@ impl Watch {
     /// For each condition, the value over the cluster, and the samples that support the condition most.
     fn compared(&self, condition: Option<u8>) -> Vec<Evidence> {
         let positions = self.positions(condition);
-        let share = EVIDENCE_MAX / positions.len();
+        let share = FIRING_SAMPLES_MAX / positions.len();
         let measures = self.measures();
         let mut found = Vec::new();
         for position in positions {
             let value = measures[position].map(super::Measure::shown);
             let series = self.key_over(position, None);
             found.extend(value.map(|_| Evidence { series, at: self.row.clock, value }));
-            found.extend(self.telling(position, share - 1));
+            found.extend(self.supporting_samples(position, share - 1));
         }
         found
     }
 
     /// The fresh samples that support a condition most, at most `count`: for `>`, those with the largest values.
-    fn telling(&self, position: usize, count: usize) -> Vec<Evidence> {
+    fn supporting_samples(&self, position: usize, count: usize) -> Vec<Evidence> {
         let condition = &self.plan.conditions[position];
         let mut samples: Vec<_> = self.fresh(position).collect();
         if samples.is_empty() {

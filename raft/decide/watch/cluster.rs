@@ -52,13 +52,17 @@ impl Watch {
             .collect();
         if plan.matching == Matching::All && verdicts.len() > 1 {
             let subject = Subject::Cluster { condition: None };
-            let verdict =
-                self.on_evidence(&subject, threshold::all(verdicts), 0..self.plan.conditions.len(), env);
+            let verdict = self.require_data_to_clear(
+                &subject,
+                threshold::all(verdicts),
+                0..self.plan.conditions.len(),
+                env,
+            );
             self.step_joint(subject, verdict, at, env, out);
         } else {
             for (position, verdict) in verdicts.into_iter().enumerate() {
                 let subject = Subject::Cluster { condition: Some(to_u8(position)) };
-                let verdict = self.on_evidence(&subject, verdict, position..position + 1, env);
+                let verdict = self.require_data_to_clear(&subject, verdict, position..position + 1, env);
                 self.step_joint(subject, verdict, at, env, out);
             }
         }
@@ -66,7 +70,7 @@ impl Watch {
 
     /// Turns `Clear` into `NoData` while a series that took part in the firing has no samples, because the value of the
     /// other series does not prove a recovery. This does not apply to `count`, which measures how many series there are.
-    fn on_evidence(
+    fn require_data_to_clear(
         &self,
         subject: &Subject,
         verdict: Verdict,

@@ -625,7 +625,7 @@ fn to_u8(position: usize) -> u8 {
 }
 
 /// The most samples in evidence.
-const EVIDENCE_MAX: usize = SubjectReport::SAMPLES_MAX;
+const FIRING_SAMPLES_MAX: usize = SubjectReport::SAMPLES_MAX;
 
 fn evidence(key: &SeriesKey, sample: Sample) -> Evidence {
     Evidence { series: key.clone(), at: sample.at, value: Some(sample.value) }

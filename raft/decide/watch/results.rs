@@ -1,4 +1,4 @@
-//! Triggers with an expression. Their watch reads no samples: it is told the phase of each result, and keeps the alarms.
+//! Triggers with an expression. Their watch reads no samples: it is given the phase of each result, and keeps the alarms.
 
 use super::{Environment, TriggerEvent, Watch};
 use rscaler_model::{Phase, Subject, SubjectState, Timestamp};

@@ -105,7 +105,7 @@ struct Rig {
     row: Watched,
     subjects: BTreeMap<Subject, SubjectState>,
     alarms: BTreeMap<AlarmKey, Alarm>,
-    said: Vec<TriggerEvent>,
+    events: Vec<TriggerEvent>,
 }
 
 impl Rig {
@@ -121,7 +121,7 @@ impl Rig {
             row: Watched::default(),
             subjects: BTreeMap::new(),
             alarms: BTreeMap::new(),
-            said: Vec::new(),
+            events: Vec::new(),
         };
         rig.restart();
         rig
@@ -175,7 +175,7 @@ impl Rig {
     fn until_ms(&mut self, ms: i64) -> &mut Rig {
         while (self.world.wall.0 + 1000).div_euclid(1000) * 1000 <= ms {
             self.world.wall = Timestamp((self.world.wall.0 + 1000).div_euclid(1000) * 1000);
-            self.watch.tick(&self.world, &mut self.said);
+            self.watch.tick(&self.world, &mut self.events);
             self.store();
         }
         self
@@ -198,7 +198,7 @@ impl Rig {
         if stored.iter().all(|other| other.at != sample.at) {
             stored.push(sample);
         }
-        self.watch.sample(id, sample, &self.world, &mut self.said);
+        self.watch.sample(id, sample, &self.world, &mut self.events);
         self.store();
         self
     }
@@ -217,7 +217,7 @@ impl Rig {
 
     fn story(&self) -> Vec<String> {
         let on = |node: &Option<Name>| node.as_ref().map_or_else(String::new, |node| format!(" {node}"));
-        self.said
+        self.events
             .iter()
             .map(|event| match event {
                 TriggerEvent::Fired { node, at, .. } => format!("fired{} {}", on(node), at.0 / 1000),
@@ -237,7 +237,7 @@ impl Rig {
     }
 
     fn evidence(&self) -> Vec<(String, i64, Option<f64>)> {
-        let last = self.said.iter().rev().find_map(|event| match event {
+        let last = self.events.iter().rev().find_map(|event| match event {
             TriggerEvent::Fired { evidence, .. } => Some(evidence),
             _ => None,
         });
@@ -547,12 +547,12 @@ fn count_sees_that_all_are_silent() {
     });
     let mut rig = Rig::load(few, &["web01", "web02"]);
     rig.until(100);
-    rig.said.clear();
+    rig.events.clear();
     for at in [110, 120, 130] {
         rig.sample(0, at, 1.0).sample(1, at, 1.0);
     }
     rig.until(140);
-    rig.said.clear();
+    rig.events.clear();
     rig.until(155);
     assert!(rig.story().is_empty());
     rig.until(175);
@@ -675,7 +675,7 @@ fn a_host_that_was_never_read_is_missing_data_though_others_are_read() {
 }
 
 #[test]
-fn the_samples_that_say_most_are_the_evidence() {
+fn a_firing_records_the_samples_that_support_it_most() {
     let nodes: Vec<String> = (0..40).map(|n| format!("web{n:02}")).collect();
     let nodes: Vec<&str> = nodes.iter().map(String::as_str).collect();
     let mut rig = Rig::load(over_cluster(Aggregate::Max, 30.0), &nodes);
@@ -904,7 +904,7 @@ proptest! {
     ) {
         let straight = play(&trigger, &coming, &BTreeSet::new(), windows);
         let restarted = play(&trigger, &coming, &restarts, windows);
-        prop_assert_eq!(&straight.said, &restarted.said);
+        prop_assert_eq!(&straight.events, &restarted.events);
         prop_assert_eq!(straight.row, restarted.row);
         prop_assert_eq!(straight.subjects, restarted.subjects);
         prop_assert_eq!(straight.alarms, restarted.alarms);
@@ -924,7 +924,7 @@ proptest! {
         let found = replay(&trigger, series, &[], &BTreeSet::new(), Timestamp(0), live.world.wall);
         let mut expected = Vec::new();
         let mut open: BTreeMap<AlarmKey, usize> = BTreeMap::new();
-        for event in &live.said {
+        for event in &live.events {
             match event {
                 TriggerEvent::Fired { unit, node, at, evidence } => {
                     open.insert(unit.clone(), expected.len());
@@ -948,7 +948,7 @@ proptest! {
         let rig = play(&trigger, &coming, &BTreeSet::new(), false);
         let mut raised: BTreeMap<AlarmKey, bool> = BTreeMap::new();
         let mut last: BTreeMap<AlarmKey, Timestamp> = BTreeMap::new();
-        for event in &rig.said {
+        for event in &rig.events {
             match event {
                 TriggerEvent::Fired { unit, at, evidence, .. } => {
                     prop_assert!(!raised.insert(unit.clone(), true).unwrap_or(false));

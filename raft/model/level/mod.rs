@@ -114,7 +114,7 @@ pub const KEPT_CRITERIA: u16 = 12;
 pub const OLDEST_SAMPLE: u16 = 12;
 /// The leader remembers which instances were in an Auto Scaling group, and which of them the group may replace.
 pub const GROUP_HISTORY: u16 = 13;
-/// Only its SSH host key makes a host the same machine as a former one, whoever has changed the list of hosts.
+/// Only its SSH host key makes a host the same machine as a former one, regardless of who has changed the list of hosts.
 pub const HOST_IDENTITY: u16 = 13;
 /// The planner decides which hosts stay in the balancers although they are out of service, and keeps a record of each host.
 pub const GUARD: u16 = 13;

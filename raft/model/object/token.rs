@@ -20,7 +20,7 @@ pub struct Token {
     pub federated: Option<FederatedLogin>,
 }
 
-/// What an identity provider has said about a person who logged in.
+/// What an identity provider has reported about a person who logged in.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct FederatedLogin {

@@ -81,7 +81,7 @@ impl Parameter {
         }
     }
 
-    /// Adds what is wrong with the parameters of an action. `is_free` tells whether a name can be that of a variable.
+    /// Adds what is wrong with the parameters of an action. `is_free` returns whether a name may be used for a variable.
     pub(crate) fn check_all(all: &[Parameter], is_free: fn(&str) -> bool, errors: &mut ValidationErrors) {
         errors.require(all.len() <= PARAMETERS_MAX, "/parameters", "at most 32 parameters");
         let mut names = BTreeSet::new();

@@ -12,7 +12,7 @@ use crate::{Elapsed, Name, Pace, StepState, StepTasks, Timestamp, stored};
 pub struct Rollout {
     /// The pace that the job had when the run was created.
     pub pace: Pace,
-    /// The hosts whose turn has come.
+    /// The hosts whose batch has begun.
     pub hosts: BTreeMap<Name, RolloutHost>,
     /// The hosts of the present batch. Empty between batches.
     pub batch: Vec<Name>,

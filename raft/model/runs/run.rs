@@ -184,7 +184,7 @@ pub enum Cause {
         /// The time that the run is for. It may begin later.
         at: Timestamp,
     },
-    /// The control plane tells one receiver what has happened.
+    /// The control plane notifies one receiver of what has happened.
     Notification(Arc<Notification>),
     /// A user ran a schedule's steps by hand.
     ExecuteSchedule {

@@ -123,9 +123,9 @@ mod tests {
     }
 
     #[test]
-    fn an_action_is_told_by_what_it_does() {
+    fn an_action_is_summarized_by_what_it_does() {
         let exec = r#"exec "$@""#;
-        for (action, told) in [
+        for (action, expected) in [
             (command(false, "uptime -p", &[]), "uptime -p"),
             (command(false, exec, &["uptime", "-p"]), "uptime -p"),
             (command(true, exec, &["echo", "it's  here"]), r#"sudo echo "it's  here""#),
@@ -139,7 +139,7 @@ mod tests {
             (command(false, "echo \u{1b}[2J\u{202e}x", &[]), "echo  [2J x"),
             (Action::of(ActionKind::Pause(PauseAction { time: Duration::from_secs(90) })), "pause of 90s"),
         ] {
-            assert_eq!(action.summary(), told);
+            assert_eq!(action.summary(), expected);
         }
         let invoke = JmxInvokeAction {
             jvm: None,
@@ -148,16 +148,16 @@ mod tests {
             args: vec![Value::Secret(Name::new("key").expect("a name")), Value::Inline("a".to_string())],
             signature: Vec::new(),
         };
-        let told = "gc({secret: key}, a) of java.lang:type=Memory";
-        assert_eq!(Action::of(ActionKind::JmxInvoke(invoke)).summary(), told);
+        let expected = "gc({secret: key}, a) of java.lang:type=Memory";
+        assert_eq!(Action::of(ActionKind::JmxInvoke(invoke)).summary(), expected);
     }
 
     #[test]
     fn a_summary_is_short_whatever_the_action() {
         let long = "ü".repeat(1 << 16);
         for action in [command(true, &long, &[]), command(false, r#"exec "$@""#, &[long.as_str(); 16])] {
-            let told = action.summary();
-            assert!(told.chars().count() <= CHARS_MAX && told.ends_with('…'), "{told}");
+            let summary = action.summary();
+            assert!(summary.chars().count() <= CHARS_MAX && summary.ends_with('…'), "{summary}");
         }
     }
 }

@@ -126,7 +126,7 @@ impl Question {
 #[stored(variants = 8)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Serialize, Deserialize)]
 pub enum TaskState {
-    /// It waits for a peer, its back-off or its turn in the step.
+    /// It waits for a peer, its back-off or a free slot in the step.
     Queued,
     /// A peer has it but has not begun.
     Assigned,

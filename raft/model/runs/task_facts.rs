@@ -36,7 +36,7 @@ pub enum TaskCheckpoint {
     NameReserved(Name),
     /// The script's marker is only in the host's memory. So a missing marker does not prove that the script never ran.
     VolatileMarker,
-    /// The host may have been told to reboot.
+    /// The host may have received the command to reboot.
     Rebooting {
         /// The host's boot id before the reboot.
         boot_id: String,

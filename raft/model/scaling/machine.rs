@@ -31,7 +31,7 @@ pub struct Machine {
     pub since: Timestamp,
     /// When its place was reserved.
     pub created: Timestamp,
-    /// The run that reserved its place. Unlike times, the ids of runs never go back, so they tell which machine is newer.
+    /// The run that reserved its place. Unlike times, the ids of runs never go back, so they show which machine is newer.
     pub made_by: RunId,
     /// The run that makes or removes it; `None` if it is in service, or if a removal waits to be tried again.
     pub run: Option<RunId>,
@@ -66,7 +66,7 @@ pub struct Machine {
 #[stored(fields = 7)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Application {
-    /// The last task before it came into service. Unlike times, these ids tell exactly which steps it has missed.
+    /// The last task before it came into service. Unlike times, these ids show exactly which steps it has missed.
     pub serves_after: Option<TaskId>,
     /// It has all releases of its cluster up to this number.
     pub release: u64,
@@ -208,7 +208,7 @@ pub enum MachineReport {
     Ordering {
         /// Stored as [`Machine::token`].
         token: String,
-        /// The zones of the profile's subnets, as far as the provider tells them.
+        /// The zones of the profile's subnets, as far as the provider reports them.
         zones: BTreeMap<String, String>,
         /// Why the order with the last token is given up.
         missed: Option<OrderMiss>,

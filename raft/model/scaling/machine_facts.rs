@@ -18,7 +18,7 @@ pub struct MachineFacts {
     pub tried: BTreeMap<(Option<String>, bool), u32>,
     /// How often all choices were tried in vain.
     pub rounds: u32,
-    /// The load balancers that may send it requests. Each is stored before it is told of the machine. `None` if an earlier
+    /// The load balancers that may send it requests. Each is stored before the machine is registered with it. `None` if an earlier
     /// release has registered it: then they are those of its profile.
     pub registered: Option<Vec<Registration>>,
     /// Whether it is known that it was never in service.

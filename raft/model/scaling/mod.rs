@@ -43,7 +43,7 @@ pub struct Scaling {
     pub failure: Option<ScalingFailure>,
     /// All machines are being replaced, some at a time.
     pub renewal: Option<Renewal>,
-    /// How many nodes it has needed lately.
+    /// How many nodes it has needed recently.
     pub demand: Demand,
     /// The last decisions, oldest first; at most [`Scaling::DECISIONS_MAX`].
     pub decisions: VecDeque<ScalingDecision>,

@@ -124,7 +124,7 @@ pub enum Sign {
 }
 
 impl Sign {
-    /// Combines the signs of two sources, and returns the weaker one.
+    /// Combines the freshness of two sources, and returns the weaker one.
     #[must_use]
     pub fn weaker(self, other: Sign) -> Sign {
         match (self, other) {

@@ -171,7 +171,7 @@ impl Keyring {
         self.keys.last_key_value().map_or(self.current, |(key_id, _)| *key_id)
     }
 
-    /// A hash that tells whether two peers mean the same key by the same number. It does not reveal the key.
+    /// A hash that shows whether two peers mean the same key by the same number. It does not reveal the key.
     pub fn digest(&self, key_id: u32) -> Option<[u8; 32]> {
         self.keys.get(&key_id).map(|key| sha256(&[b"rscaler key digest", key]))
     }

@@ -144,7 +144,7 @@ impl NodeSelector {
         self.excluded().any(|pattern| WildMatch::new(pattern).matches(node.as_str()))
     }
 
-    /// Returns a function that tells whether a name matches.
+    /// Returns a function that checks whether a name matches.
     pub fn name_filter(&self) -> impl Fn(&Name) -> bool + use<> {
         let included: Vec<WildMatch> = self.included().map(WildMatch::new).collect();
         let excluded: Vec<WildMatch> = self.excluded().map(WildMatch::new).collect();

@@ -77,7 +77,7 @@ impl MessageReader {
 pub enum UrlForm {
     /// Any address.
     Any,
-    /// A secret, because whoever knows the address can post there.
+    /// A secret, because anybody who knows the address can post there.
     Secret,
     /// An address whose last segment is a topic. The request goes to the rest, and names the topic in its body.
     Topic,

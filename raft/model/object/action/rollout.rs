@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_rollout_the_nodes_take_turns_and_the_first_failure_ends_it() {
+    fn in_a_rollout_the_nodes_run_in_sequence_and_the_first_failure_ends_it() {
         let plain = Spread::default;
         let health = Some(Value::Inline("true".to_string()));
         for (is_project, fab, spread, careful) in [

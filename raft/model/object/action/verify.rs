@@ -6,7 +6,7 @@ use super::ActionContent;
 use crate::{KIB, Summary, ValidationErrors, level, stored};
 
 /// By default, a step waits this much longer than the time for which its condition must hold.
-const PATIENCE: Duration = Duration::from_secs(300);
+const DEFAULT_TIMEOUT_MARGIN: Duration = Duration::from_secs(300);
 const HOLD_MAX: Duration = Duration::from_secs(12 * 3600);
 
 /// Waits until a condition has held for the series of a node. Only a step can hold this action.
@@ -48,7 +48,7 @@ impl ActionContent for VerifyAction {
     }
 
     fn timeout_default(&self) -> Duration {
-        self.hold.saturating_add(PATIENCE)
+        self.hold.saturating_add(DEFAULT_TIMEOUT_MARGIN)
     }
 
     fn timeout_min(&self) -> Duration {

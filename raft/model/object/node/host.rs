@@ -64,13 +64,13 @@ mod tests {
     use super::check;
 
     #[test]
-    fn what_belongs_into_other_fields_is_told_where_to_go() {
+    fn the_error_names_the_field_that_a_misplaced_part_belongs_in() {
         for host in
             ["web01", "web-01.example.org", "web_01", "10.0.0.1", "::1", "fd00::1", "fe80::1%eth0", "1a.b"]
         {
             assert_eq!(check(host), Ok(()), "{host}");
         }
-        for (host, says) in [
+        for (host, expected) in [
             ("10.0.0.1:22", "write `10.0.0.1` here, and 22 into `port`"),
             ("web01:2222", "write `web01` here, and 2222 into `port`"),
             ("[fd00::1]:22", "write `fd00::1` here, and 22 into `port`"),
@@ -86,8 +86,8 @@ mod tests {
             ("-v", "a host name or an IP address is needed"),
             ("größe", "a host name or an IP address is needed"),
         ] {
-            let said = check(host).unwrap_err().to_string();
-            assert!(said.contains(says), "{host}: {said}");
+            let message = check(host).unwrap_err().to_string();
+            assert!(message.contains(expected), "{host}: {message}");
         }
     }
 }

@@ -139,7 +139,7 @@ impl MeasureSource {
     }
 }
 
-/// The first metric of an expression, as far as its text tells.
+/// The first metric of an expression, guessed from its text without parsing it.
 fn first_metric(expression: &str) -> Option<Name> {
     let words = expression.split_inclusive(is_separator).filter(|word| !word.ends_with('('));
     let names = words.map(|word| word.trim_end_matches(is_separator));

@@ -96,7 +96,7 @@ impl Trigger {
     /// How peers below [`crate::level::BARE_TRIGGERS`] refuse a trigger with neither steps nor receivers.
     pub const STEPS_NEEDED: &str = "give 1 to 64 steps, or `notify`";
 
-    /// An enabled trigger that fires at once for all its alerts, has no steps, and tells the default receivers.
+    /// An enabled trigger that fires at once for all its alerts, has no steps, and notifies the default receivers.
     pub fn new(source: TriggerSource) -> Trigger {
         Trigger {
             source,
