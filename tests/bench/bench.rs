@@ -51,7 +51,7 @@ const ROWS: [(&str, &str); 15] = [
 ];
 
 /// The options of a run.
-pub(crate) struct Asked {
+pub(crate) struct CommandLine {
     rows: Vec<String>,
     /// How often each load is repeated.
     pub(crate) runs: usize,
@@ -70,9 +70,9 @@ pub(crate) struct Asked {
     pub(crate) minutes: u64,
 }
 
-impl Asked {
-    fn read(arguments: impl Iterator<Item = String>) -> Result<Asked, String> {
-        let mut asked = Asked {
+impl CommandLine {
+    fn read(arguments: impl Iterator<Item = String>) -> Result<CommandLine, String> {
+        let mut asked = CommandLine {
             rows: Vec::new(),
             runs: 3,
             compare: false,
@@ -133,7 +133,7 @@ fn number(text: &str) -> Result<usize, String> {
 
 #[tokio::main]
 async fn main() {
-    let asked = match Asked::read(std::env::args().skip(1)) {
+    let asked = match CommandLine::read(std::env::args().skip(1)) {
         Ok(asked) => asked,
         Err(why) => {
             eprintln!("{why}");

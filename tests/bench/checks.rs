@@ -21,7 +21,7 @@ use rscaler_ssh::{
 use rscaler_test_support::sshd::{Setup, Sshd, user_name};
 
 /// The options on the command line.
-struct Asked {
+struct CommandLine {
     kept: bool,
     fresh: bool,
     hosts: usize,
@@ -31,9 +31,9 @@ struct Asked {
     sh: Option<&'static str>,
 }
 
-impl Asked {
-    fn read(arguments: impl Iterator<Item = String>) -> Result<Asked, String> {
-        let mut asked = Asked {
+impl CommandLine {
+    fn read(arguments: impl Iterator<Item = String>) -> Result<CommandLine, String> {
+        let mut asked = CommandLine {
             kept: false,
             fresh: false,
             hosts: 20,
@@ -74,7 +74,7 @@ fn number(text: &str) -> Result<usize, String> {
 }
 
 fn main() {
-    let asked = match Asked::read(env::args().skip(1)) {
+    let asked = match CommandLine::read(env::args().skip(1)) {
         Ok(asked) => asked,
         Err(why) => {
             eprintln!("{why}");
@@ -133,7 +133,7 @@ impl Row {
     }
 }
 
-async fn measure(hosts: &[Sshd], asked: &Asked, is_kept: bool, in_flight: usize) -> Row {
+async fn measure(hosts: &[Sshd], asked: &CommandLine, is_kept: bool, in_flight: usize) -> Row {
     let pool = Pool::new(Options::default(), Arc::new(MemoryHostKeys::default()));
     let endpoints: Arc<Vec<Arc<Endpoint>>> = Arc::new(hosts.iter().map(endpoint).map(Arc::new).collect());
     // Before the measurement, record the host keys and open the kept connections.

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio::time::sleep;
 
-use crate::Asked;
+use crate::CommandLine;
 use crate::http::Http1;
 use crate::process::{Usage, load_average};
 use crate::table::{Table, quantile};
@@ -23,7 +23,7 @@ const PAUSE: Duration = Duration::from_millis(80);
 /// Prints when it has begun.
 const SCRIPT: &str = "date +%s%N";
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     let hosts: Vec<Host> = (0..HOSTS).map(|_| Host::start()).collect();
     let plane = Plane::start(3).await;
     fleet(&plane, &hosts, HOSTS).await;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc;
 
-use crate::Asked;
+use crate::CommandLine;
 use crate::http::Http1;
 use crate::table::Table;
 use rscaler_test_support::plane::{Plane, STARTING};
@@ -16,7 +16,7 @@ const WRITE_EVERY: Duration = Duration::from_millis(5);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 const GIVEN_UP: Duration = Duration::from_secs(20);
 
-pub(crate) async fn measure(_: &Asked, table: &mut Table) {
+pub(crate) async fn measure(_: &CommandLine, table: &mut Table) {
     let mut plane = Plane::start(3).await;
     let mut times = Vec::new();
     for _ in 0..KILLS {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::Asked;
+use crate::CommandLine;
 use crate::process::Usage;
 use crate::rivals::etcd::Etcd;
 use crate::table::Table;
@@ -10,7 +10,7 @@ use rscaler_test_support::plane::Plane;
 
 const IDLE: Duration = Duration::from_secs(40);
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     let plane = Plane::start(3).await;
     let etcd = if asked.compare && Etcd::is_installed() { Some(Etcd::start().await) } else { None };
     let pids = plane.peers.iter().filter_map(|peer| peer.pid()).chain(etcd.iter().flat_map(Etcd::pids));

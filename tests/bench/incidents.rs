@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::Asked;
+use crate::CommandLine;
 use crate::process::{load_average, term};
 use crate::table::Table;
 use rscaler_test_support::plane::Plane;
@@ -16,7 +16,7 @@ const ROW: &str = "incidents";
 const TIMEOUT: Duration = Duration::from_secs(180);
 const HOSTS_A_REQUEST: usize = 2000;
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     let count = *asked.hosts.last().unwrap();
     let hosts: Vec<String> = (0..count).map(|number| format!("h{number:05}")).collect();
     let pager = Receiver::failing().await;

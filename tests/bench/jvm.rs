@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use rscaler_jvm::WORKER_COMMAND;
 
-use crate::Asked;
+use crate::CommandLine;
 use crate::process::{Usage, metric};
 use crate::table::Table;
-use rscaler_test_support::jvms::{Door, Jvm};
+use rscaler_test_support::jvms::{JmxAccess, Jvm};
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::prometheus::Api;
 
@@ -18,9 +18,9 @@ use rscaler_test_support::prometheus::Api;
 const WARM_UP: Duration = Duration::from_secs(15);
 
 /// The counter reads 100 JMX agents every 15 s. They are in one JVM, so that they fit on the machine.
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     const JVMS: usize = 100;
-    let (jvm, ports) = Jvm::start_many(&Door::default(), JVMS);
+    let (jvm, ports) = Jvm::start_many(&JmxAccess::default(), JVMS);
     let plane = Plane::start(3).await;
     let mut yaml = "{kind: cluster, name: web}\n---\n{kind: counter, name: jvm, type: jvm, interval: 15s, clusters: [web]}\n".to_string();
     for port in ports {

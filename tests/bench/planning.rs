@@ -4,13 +4,13 @@ use std::time::Instant;
 
 use rscaler_state::workload::shrinking_cluster;
 
-use crate::Asked;
+use crate::CommandLine;
 use crate::table::Table;
 
 const MACHINES: usize = 5000;
 const AIM_MS: f64 = 50.0;
 
-pub(crate) fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) fn measure(asked: &CommandLine, table: &mut Table) {
     let state = shrinking_cluster(MACHINES);
     let mut times = Vec::new();
     for _ in 0..asked.runs {

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::process::{Usage, checkpoint, load_average, settle};
 use crate::rivals::other_stores::Product;
 use crate::table::Table;
-use crate::{Asked, HOUR_MS};
+use crate::{CommandLine, HOUR_MS};
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::prometheus::{Api, Dashboard, SCRAPE_MS, Series, Target, remote_write};
 
@@ -48,7 +48,7 @@ struct Run {
     series: Vec<usize>,
 }
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     let hours = asked.hours as i64;
     let cpu = BTreeSet::from(["node_cpu_seconds_total".to_string()]);
     let mut works = Vec::new();

@@ -40,7 +40,7 @@ impl Meter {
     }
 
     /// The kernel forgets the counts of a connection when it closes, so this must be called often.
-    pub(crate) fn look(&mut self) {
+    pub(crate) fn sample_sockets(&mut self) {
         self.last.values_mut().for_each(|socket| socket.is_open = false);
         for (ends, now) in sockets() {
             let known = self.last.entry(ends).or_default();

@@ -7,7 +7,7 @@ use russh::keys::ssh_key::LineEnding;
 use russh::keys::ssh_key::private::Ed25519Keypair;
 use serde_json::{Value, json};
 
-use crate::Asked;
+use crate::CommandLine;
 use crate::light_hosts::{self, CLOCK, LightHosts};
 use crate::process::{Usage, checkpoint, load_average, metrics, term, value_in};
 use crate::table::{Table, quantile};
@@ -17,7 +17,7 @@ use rscaler_test_support::wait::until;
 const COUNTERS: usize = 10;
 const INTERVAL: Duration = Duration::from_secs(10);
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     for hosts in &asked.hosts {
         with(*hosts, Duration::from_secs(asked.minutes * 60), table).await;
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use crate::Asked;
+use crate::CommandLine;
 use crate::http::{Http1, Http2};
 use crate::process::{Usage, load_average};
 use crate::rivals::etcd::{Etcd, etcd_put};
@@ -23,7 +23,7 @@ const READ_BACK: usize = 50;
 
 /// The interface that is measured.
 #[derive(Clone, Copy, PartialEq)]
-enum Door {
+enum Endpoint {
     /// `POST /puts`: one long request for many writes.
     Puts,
     /// `PUT /files/{name}/content`: one request per write, over HTTP/1.1 if there are enough connections,
@@ -73,7 +73,7 @@ impl Run {
     }
 }
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     let aims = HashMap::from([(1, 45.0), (16, 8.0), (64, 4.0), (256, 2.5)]);
     let compare = asked.compare && Etcd::is_installed();
     if asked.compare && !compare {
@@ -86,7 +86,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
             if compare {
                 theirs.push(etcd_run(clients).await);
             }
-            ours.push(our_run(Door::Puts, clients).await);
+            ours.push(our_run(Endpoint::Puts, clients).await);
         }
         let of = |runs: &[Run], figure: fn(&Run) -> f64| runs.iter().map(figure).collect::<Vec<f64>>();
         let name = |figure: &str| format!("{clients} clients: {figure}");
@@ -106,7 +106,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         let bytes = of(&ours, |run| run.usage.written as f64 / run.writes as f64);
         table.note("A", &name("written to disk by all three"), &bytes, "B a write");
         table.note("A", &name("memory of all three"), &of(&ours, |run| run.usage.rss_mb), "MB");
-        let requests = [our_run(Door::Requests, clients).await];
+        let requests = [our_run(Endpoint::Requests, clients).await];
         table.note("A", &name("a request each: CPU per 100,000"), &of(&requests, Run::cpu_per_100k), "s");
         table.note("A", &name("a request each: p50"), &of(&requests, |run| run.p50_ms), "ms");
         if compare {
@@ -119,7 +119,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     }
 }
 
-async fn our_run(door: Door, clients: usize) -> Run {
+async fn our_run(door: Endpoint, clients: usize) -> Run {
     let plane = Plane::start(3).await;
     let leader = plane.leader().await;
     let pids = plane.pids();
@@ -162,7 +162,7 @@ impl Source {
 }
 
 /// Runs the load once.
-async fn load(door: Door, addr: &str, token: &str, clients: usize, pids: &[u32]) -> (Run, Written) {
+async fn load(door: Endpoint, addr: &str, token: &str, clients: usize, pids: &[u32]) -> (Run, Written) {
     let warm = Arc::new(AtomicBool::new(false));
     let stop = Arc::new(AtomicBool::new(false));
     let connections = clients.min(CONNECTIONS_MAX);
@@ -171,7 +171,7 @@ async fn load(door: Door, addr: &str, token: &str, clients: usize, pids: &[u32])
         let sources = (connection..clients).step_by(connections).map(|client| Source::new(client, clients));
         let warm = Arc::clone(&warm);
         let stop = Arc::clone(&stop);
-        if door == Door::Puts {
+        if door == Endpoint::Puts {
             let addr = addr.to_string();
             let token = token.to_string();
             let sources = sources.collect();
@@ -181,13 +181,13 @@ async fn load(door: Door, addr: &str, token: &str, clients: usize, pids: &[u32])
             continue;
         }
         let shared = match door {
-            Door::Requests if clients <= CONNECTIONS_MAX => None,
+            Endpoint::Requests if clients <= CONNECTIONS_MAX => None,
             _ => Some(Http2::connect(addr, token).await.unwrap()),
         };
         for source in sources {
             let writer = match &shared {
                 None => Writer::Http1(Http1::connect(addr, token).await.unwrap()),
-                Some(http) if door == Door::Etcd => Writer::Etcd(http.clone()),
+                Some(http) if door == Endpoint::Etcd => Writer::Etcd(http.clone()),
                 Some(http) => Writer::Http2(http.clone()),
             };
             tasks.push(tokio::spawn(write(writer, source, Arc::clone(&warm), Arc::clone(&stop))));
@@ -242,5 +242,5 @@ async fn write(
 
 async fn etcd_run(clients: usize) -> Run {
     let etcd = Etcd::start().await;
-    load(Door::Etcd, &etcd.leader().await, "", clients, &etcd.pids()).await.0
+    load(Endpoint::Etcd, &etcd.leader().await, "", clients, &etcd.pids()).await.0
 }

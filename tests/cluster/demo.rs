@@ -30,7 +30,7 @@ impl Demo {
         command.arg("demo").args(arguments).stdin(Stdio::null());
         let process = command.stdout(file.try_clone().unwrap()).stderr(file).spawn().unwrap();
         let demo = Demo { place, log, process };
-        demo.says("What happens:").await;
+        demo.wait_for_line("What happens:").await;
         demo
     }
 
@@ -39,7 +39,7 @@ impl Demo {
     }
 
     /// Waits until the demo has printed a line that contains all these words, and returns the line.
-    async fn says(&self, words: &str) -> String {
+    async fn wait_for_line(&self, words: &str) -> String {
         until(words, TIMEOUT, || async {
             let text = self.text();
             let found = text.lines().find(|line| words.split('|').all(|word| line.contains(word)));
@@ -117,49 +117,49 @@ async fn the_demo_acts_loses_its_leader_and_leaves_nothing_behind() {
     let mut demo = Demo::start(&[]).await;
     let peers = demo.peers();
     assert_eq!(peers.len(), 3, "{}", demo.text());
-    demo.says("samples/s|web01|web02|web03").await;
+    demo.wait_for_line("samples/s|web01|web02|web03").await;
 
     eprintln!("a load is turned up, and its trigger acts");
-    let said = demo.run_well(&["demo", "load", "web01", "0.9"]);
-    assert_eq!(said, "web01 moves to a load of 0.9 per core\n");
-    demo.says("memory fired|web01").await;
-    demo.says("succeeded|shed-load on web01|load target 0.9 -> 0.2").await;
+    let printed = demo.run_well(&["demo", "load", "web01", "0.9"]);
+    assert_eq!(printed, "web01 moves to a load of 0.9 per core\n");
+    demo.wait_for_line("memory fired|web01").await;
+    demo.wait_for_line("succeeded|shed-load on web01|load target 0.9 -> 0.2").await;
 
     eprintln!("meanwhile a bad release has been taken back");
-    demo.says("failed after|version 1.0 -> 1.1").await;
-    demo.says("succeeded after|version 1.1 -> 1.0").await;
+    demo.wait_for_line("failed after|version 1.0 -> 1.1").await;
+    demo.wait_for_line("succeeded after|version 1.1 -> 1.0").await;
 
     eprintln!("the leader is killed, and another load is turned up");
     let (leader, pid) = demo.leader();
     kill_process(pid, Signal::KILL).unwrap();
-    demo.says(&format!("{leader} was killed (signal 9); 2 left")).await;
+    demo.wait_for_line(&format!("{leader} was killed (signal 9); 2 left")).await;
     demo.run_well(&["demo", "load", "web02", "0.9"]);
-    demo.says("leads now").await;
-    demo.says("memory fired|web02").await;
-    demo.says("succeeded|shed-load on web02").await;
+    demo.wait_for_line("leads now").await;
+    demo.wait_for_line("memory fired|web02").await;
+    demo.wait_for_line("succeeded|shed-load on web02").await;
 
     eprintln!("it is restarted");
-    let said = demo.run_well(&["demo", "restart", &leader]);
-    assert!(said.contains("is started again") && !said.contains("does not serve"), "{said}");
+    let printed = demo.run_well(&["demo", "restart", &leader]);
+    assert!(printed.contains("is started again") && !printed.contains("does not serve"), "{printed}");
     let refused = demo.run(&["demo", "restart", &leader]);
     assert!(!refused.status.success());
     assert!(String::from_utf8_lossy(&refused.stderr).contains("runs already"), "{refused:?}");
 
     eprintln!("meanwhile the shop has grown with its traffic");
-    demo.says("cluster shop goes from 1 to").await;
-    demo.says("host shop-2 is in service").await;
-    demo.says("samples/s|shop|×|%").await;
+    demo.wait_for_line("cluster shop goes from 1 to").await;
+    demo.wait_for_line("host shop-2 is in service").await;
+    demo.wait_for_line("samples/s|shop|×|%").await;
 
     eprintln!("and an incident has come by itself");
-    demo.says("succeeded|shed-load on web03").await;
+    demo.wait_for_line("succeeded|shed-load on web03").await;
 
     eprintln!("it is told to end");
-    let dir = demo.says("  data |removed at the end").await;
+    let dir = demo.wait_for_line("  data |removed at the end").await;
     let dir = dir.split_whitespace().nth(1).unwrap().to_string();
     assert!(Path::new(&dir).is_dir());
     kill_process(Pid::from_child(&demo.process), Signal::INT).unwrap();
     assert!(demo.ended().await.success(), "{}", demo.text());
-    demo.says("nothing is left behind").await;
+    demo.wait_for_line("nothing is left behind").await;
     gone(&peers).await;
     assert!(!Path::new(&dir).exists());
     let left: Vec<_> =
@@ -174,7 +174,7 @@ async fn a_demo_that_is_killed_takes_its_peers_along_and_can_be_gone_on_with() {
     let dir = kept.path().join("demo");
     let arguments = ["--dir", dir.to_str().unwrap(), "--nodes", "1"];
     let mut demo = Demo::start(&arguments).await;
-    demo.says("samples/s|web01").await;
+    demo.wait_for_line("samples/s|web01").await;
     let peers = demo.peers();
     demo.process.kill().unwrap();
     assert!(!demo.ended().await.success());
@@ -183,8 +183,8 @@ async fn a_demo_that_is_killed_takes_its_peers_along_and_can_be_gone_on_with() {
     assert!(String::from_utf8_lossy(&none.stderr).contains("no demo of yours runs"), "{none:?}");
 
     let again = Demo::start(&arguments).await;
-    again.says("3 peers again, as they were left").await;
-    again.says("samples/s|web01").await;
+    again.wait_for_line("3 peers again, as they were left").await;
+    again.wait_for_line("samples/s|web01").await;
     let second = again.run(&["demo", "--dir", dir.to_str().unwrap()]);
     assert!(String::from_utf8_lossy(&second.stderr).contains("already"), "{second:?}");
 }

@@ -98,7 +98,7 @@ async fn a_rollout_waits_for_health_and_stops_at_a_node_that_stays_ill() {
     let (plane, _host) = fleet(1).await;
     // The first node is healthy at the second try, and the second node never.
     let health = r#"cd "$RSCALER_DIR"; [ $RSCALER_NODE = db01 ] && [ -e tried ] || { touch tried; echo refused; exit 7; }"#;
-    let said = failure(
+    let printed = failure(
         &plane,
         &[
             "run",
@@ -115,10 +115,10 @@ async fn a_rollout_waits_for_health_and_stops_at_a_node_that_stays_ill() {
         ],
     );
     assert!(
-        said.contains(
+        printed.contains(
             "db02: failed the action succeeded, but the health check did not in time: exit code 7: refused"
         ),
-        "{said}"
+        "{printed}"
     );
     let states: Vec<_> =
         all_ended(&plane, &json!(1)).await.iter().rev().map(|task| task["state"].clone()).collect();

@@ -8,7 +8,7 @@ use rscaler_test_support::plane::{Plane, STARTING, binary};
 use rscaler_test_support::sshd::Setup;
 use rscaler_test_support::wait::until;
 
-fn said(output: &Output) -> (Option<i32>, String, String) {
+fn status_and_text(output: &Output) -> (Option<i32>, String, String) {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace('\r', "");
     (output.status.code(), text(&output.stdout), text(&output.stderr))
 }
@@ -23,9 +23,9 @@ async fn people_use_hosts_without_a_key_through_a_peer() {
     let path = |name: &str| plane.path(name).display().to_string();
 
     let ran = plane.cli(&["ssh", "web00", "--", "echo out; echo problem >&2; exit 7"]);
-    assert_eq!(said(&ran), (Some(7), "out\n".into(), "problem\n".into()));
+    assert_eq!(status_and_text(&ran), (Some(7), "out\n".into(), "problem\n".into()));
     // What looks like an option belongs to the command.
-    assert_eq!(said(&plane.cli(&["ssh", "web00", "--", "echo", "-V"])).1, "-V\n");
+    assert_eq!(status_and_text(&plane.cli(&["ssh", "web00", "--", "echo", "-V"])).1, "-V\n");
 
     // `script` has a terminal.
     let script = |line: &str| {
@@ -33,7 +33,7 @@ async fn people_use_hosts_without_a_key_through_a_peer() {
         let own = plane.cli_command(&[]);
         let env = own.get_envs().filter_map(|(name, value)| Some((name, value?)));
         command.args(["-qec", &format!("stty rows 30 cols 100; {} {line}", binary().display()), "/dev/null"]);
-        let (code, output, error) = said(&command.envs(env).output().unwrap());
+        let (code, output, error) = status_and_text(&command.envs(env).output().unwrap());
         // This is how `script` shows the end of its input.
         (code, output.replace("^@", ""), error)
     };
@@ -50,10 +50,10 @@ async fn people_use_hosts_without_a_key_through_a_peer() {
     std::fs::write(path("files/big"), vec![b'x'; 3_000_000]).unwrap();
     let there = format!("web00:{}", path("there"));
     assert_eq!(
-        said(&plane.cli(&["cp", "-r", &path("files"), &there])),
+        status_and_text(&plane.cli(&["cp", "-r", &path("files"), &there])),
         (Some(0), String::new(), String::new())
     );
-    assert_eq!(said(&plane.cli(&["cp", &format!("{there}/big"), &path("back")])).0, Some(0));
+    assert_eq!(status_and_text(&plane.cli(&["cp", &format!("{there}/big"), &path("back")])).0, Some(0));
     assert!(std::fs::read(path("back")).unwrap() == std::fs::read(path("files/big")).unwrap());
 
     // The settings for OpenSSH itself, with a peer that does not answer.
@@ -62,7 +62,7 @@ async fn people_use_hosts_without_a_key_through_a_peer() {
     let ssh = |target: &str| {
         let mut ssh = Command::new("ssh");
         ssh.args(["-F", &path("config"), target, "exit 5"]);
-        said(&ssh.env("RSCALER_API", &api).env("RSCALER_TOKEN", &plane.token).output().unwrap())
+        status_and_text(&ssh.env("RSCALER_API", &api).env("RSCALER_TOKEN", &plane.token).output().unwrap())
     };
     assert_eq!(ssh("web00.rscaler"), (Some(5), String::new(), String::new()));
     let user = host.user();
@@ -72,7 +72,7 @@ async fn people_use_hosts_without_a_key_through_a_peer() {
     let shell = |line: &str| {
         let mut shell = Command::new("sh");
         shell.args(["-ec", line]).current_dir(path(""));
-        said(&shell.env("RSCALER_API", &api).env("RSCALER_TOKEN", &plane.token).output().unwrap())
+        status_and_text(&shell.env("RSCALER_API", &api).env("RSCALER_TOKEN", &plane.token).output().unwrap())
     };
     // A shell without a terminal is recorded, too.
     assert_eq!(shell("echo 'seq 41 42' | ssh -F config -T web00.rscaler").0, Some(0));
@@ -98,7 +98,7 @@ async fn people_use_hosts_without_a_key_through_a_peer() {
         (plane.cli(&["ssh", "none"]), "there is no host `none`"),
         (plane.cli(&["ssh", "gone"]), "gone can't be reached"),
     ] {
-        let (code, _, error) = said(&failed);
+        let (code, _, error) = status_and_text(&failed);
         assert!(code == Some(255) && error.starts_with(&format!("rscaler: {why}")), "{code:?} {error}");
         assert_eq!(error.lines().count(), 1, "{error}");
     }

@@ -36,12 +36,12 @@ impl Asking {
     /// Continues. Returns the answer of the state, if there is one. An error is a refusal, as text.
     pub(crate) fn step(&mut self, world: &World, chance: &mut StdRng) -> Option<Result<Reply, String>> {
         if let Some(under_way) = &self.under_way {
-            let told = under_way.answer.lock().take();
+            let outcome = under_way.answer.lock().take();
             let lives = world
                 .hosts
                 .get(&under_way.host)
                 .is_some_and(|host| host.starts == under_way.starts && host.process.is_some());
-            match told {
+            match outcome {
                 Some(Ok(reply)) => return Some(Ok(reply)),
                 Some(Err(SubmitError::Rejected(rejection))) => return Some(Err(rejection.message)),
                 // It is unknown whether the command was applied. It is sent again with the same request id.
@@ -65,8 +65,8 @@ impl Asking {
         let command = self.command.clone();
         let actor = Actor::User(Name::new("sim").expect("it follows the grammar"));
         process.spawn(async move {
-            let told = handle.submit_within(TIMEOUT, Some(request), actor, command).await;
-            *slot.lock() = Some(told);
+            let outcome = handle.submit_within(TIMEOUT, Some(request), actor, command).await;
+            *slot.lock() = Some(outcome);
         });
         self.under_way = Some(UnderWay { host: host.id, starts: host.starts, answer });
         None

@@ -22,14 +22,14 @@ pub(crate) fn plant(name: &str) -> bool {
 }
 
 /// Runs seeds with the bug until one finds it. Without the bug, the same seeds must find nothing.
-fn is_found(bug: &str, plan: &str, seeds: std::ops::RangeInclusive<u64>, signs: &[&str]) {
+fn is_found(bug: &str, plan: &str, seeds: std::ops::RangeInclusive<u64>, symptoms: &[&str]) {
     if cfg!(not(debug_assertions)) {
         return;
     }
     for seed in seeds {
         let Err(why) = run_apart(seed, &["--plan", plan, "--bug", bug]) else { continue };
         println!("seed {seed} finds {bug}: {why}");
-        assert!(signs.iter().any(|sign| why.contains(sign)), "found for another reason: {why}");
+        assert!(symptoms.iter().any(|symptom| why.contains(symptom)), "found for another reason: {why}");
         if let Err(why) = run_apart(seed, &["--plan", plan]) {
             panic!("seed {seed} finds something without the bug, too: {why}");
         }
@@ -59,13 +59,13 @@ pub(crate) fn any_attempt_reports_is_found() {
 }
 
 pub(crate) fn not_deduplicated_is_found() {
-    let signs =
+    let symptoms =
         ["twice", "two requests", "was said that nothing", "not linearizable", "answered with", "fired"];
     // With seed 2, the bug first shows as tasks that never end, which is none of these signs.
-    is_found("not-deduplicated", "sessions", 3..=20, &signs);
+    is_found("not-deduplicated", "sessions", 3..=20, &symptoms);
 }
 
 pub(crate) fn purged_past_checkpoint_is_found() {
-    let signs = ["not within", "does not start", "panicked", "not answered", "lacks"];
-    is_found("purged-past-checkpoint", "power", 1..=20, &signs);
+    let symptoms = ["not within", "does not start", "panicked", "not answered", "lacks"];
+    is_found("purged-past-checkpoint", "power", 1..=20, &symptoms);
 }

@@ -43,7 +43,7 @@ fn checksum(record: &Record) -> u32 {
 
 impl Checks {
     /// Checks a peer. Returns an error if a condition is violated.
-    pub(crate) fn look(&mut self, host: &Host) -> Result<(), String> {
+    pub(crate) fn inspect(&mut self, host: &Host) -> Result<(), String> {
         let Some(inside) = host.inside() else { return Ok(()) };
         let leadership = *inside.handle.leadership().borrow();
         if leadership.is_local() {
@@ -78,7 +78,7 @@ impl Checks {
             ));
         }
         seen.wall_ms = wall_ms;
-        host.log.look(|content| {
+        host.log.inspect(|content| {
             // The state came from a snapshot. The peer has not applied the entries that wait to be purged.
             if content.entry(applied).is_none() {
                 return Ok(());

@@ -26,7 +26,7 @@ const OPERATIONS_MAX: usize = 40;
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The result of an operation.
-enum Told {
+enum OperationResult {
     Done(Ask, Answer),
     /// It certainly had no effect.
     Nothing,
@@ -34,15 +34,15 @@ enum Told {
     Unknown(Ask),
 }
 
-type Slot = Arc<Mutex<Option<Told>>>;
+type Slot = Arc<Mutex<Option<OperationResult>>>;
 
-enum What {
+enum OperationTarget {
     Register(String),
     Element(String),
 }
 
-struct Going {
-    what: What,
+struct PendingOperation {
+    what: OperationTarget,
     op: Ask,
     begun: u64,
     host: u64,
@@ -53,7 +53,7 @@ struct Going {
 /// All clients.
 pub(crate) struct Clients {
     chance: StdRng,
-    going: Vec<Going>,
+    pending: Vec<PendingOperation>,
     clients_max: usize,
     histories: BTreeMap<String, Vec<Operation<Ask, Answer>>>,
     next_value: u64,
@@ -82,15 +82,15 @@ fn put(object: &str, description: String, expect: Expect) -> Command {
     }])
 }
 
-async fn act(handle: Handle, what: String, op: Ask, request: RequestId) -> Told {
+async fn act(handle: Handle, what: String, op: Ask, request: RequestId) -> OperationResult {
     let (command, op) = match op {
         Ask::Read => {
             return match handle.linearize().await {
-                Ok(_) => Told::Done(
+                Ok(_) => OperationResult::Done(
                     Ask::Read,
                     Answer::Holds(handle.read(|state| value_of(state, &what).0).unwrap_or(0)),
                 ),
-                Err(_) => Told::Nothing,
+                Err(_) => OperationResult::Nothing,
             };
         }
         Ask::Write(value) => (put(&what, value.to_string(), Expect::Any), op),
@@ -102,7 +102,7 @@ async fn act(handle: Handle, what: String, op: Ask, request: RequestId) -> Told 
         }
     };
     let actor = Actor::User(name("sim"));
-    let done = |ret| Told::Done(op, ret);
+    let done = |ret| OperationResult::Done(op, ret);
     match handle.submit_within(TIMEOUT, Some(request), actor, command).await {
         Ok(_) => done(Answer::Done),
         Err(SubmitError::Rejected(Rejection {
@@ -112,8 +112,8 @@ async fn act(handle: Handle, what: String, op: Ask, request: RequestId) -> Told 
         Err(
             SubmitError::Rejected(_)
             | SubmitError::Engine(EngineError::Unavailable(_) | EngineError::Refused(_)),
-        ) => Told::Nothing,
-        Err(SubmitError::Engine(EngineError::Unknown(_))) => Told::Unknown(op),
+        ) => OperationResult::Nothing,
+        Err(SubmitError::Engine(EngineError::Unknown(_))) => OperationResult::Unknown(op),
     }
 }
 
@@ -121,7 +121,7 @@ impl Clients {
     pub(crate) fn new(seed: u64, clients_max: usize) -> Clients {
         Clients {
             chance: chance::source(seed, "clients"),
-            going: Vec::new(),
+            pending: Vec::new(),
             clients_max,
             histories: BTreeMap::new(),
             next_value: 1,
@@ -136,7 +136,7 @@ impl Clients {
     /// Collects answers and starts new operations.
     pub(crate) fn step(&mut self, world: &World) {
         self.collect(world);
-        while self.going.len() < self.clients_max {
+        while self.pending.len() < self.clients_max {
             // Don't start all at once.
             if self.chance.random_ratio(9, 10) {
                 return;
@@ -152,21 +152,21 @@ impl Clients {
 
     /// Whether no operation is running.
     pub(crate) fn is_idle(&self) -> bool {
-        self.going.is_empty()
+        self.pending.is_empty()
     }
 
     /// Collects answers.
     pub(crate) fn collect(&mut self, world: &World) {
-        let going = std::mem::take(&mut self.going);
-        for one in going {
-            let told = one.answer.lock().take();
+        let pending = std::mem::take(&mut self.pending);
+        for one in pending {
+            let op_result = one.answer.lock().take();
             let lives = world
                 .hosts
                 .get(&one.host)
                 .is_some_and(|host| host.starts == one.starts && host.process.is_some());
-            match told {
-                Some(told) => self.note(one, told),
-                None if lives => self.going.push(one),
+            match op_result {
+                Some(op_result) => self.note(one, op_result),
+                None if lives => self.pending.push(one),
                 None => {
                     // The peer is gone, so the result is unknown. For a compare-and-set even the expected value is unknown: it
                     // counts as a write that may have happened.
@@ -174,7 +174,7 @@ impl Clients {
                         Ask::Set(_, to) => Ask::Write(to),
                         op => op,
                     };
-                    self.note(one, Told::Unknown(op));
+                    self.note(one, OperationResult::Unknown(op));
                 }
             }
         }
@@ -186,7 +186,7 @@ impl Clients {
         let (what, text, op) = if self.chance.random_ratio(1, 3) {
             let element = format!("e{}", self.next_element);
             self.next_element += 1;
-            (What::Element(element.clone()), element, Ask::Set(0, 1))
+            (OperationTarget::Element(element.clone()), element, Ask::Set(0, 1))
         } else {
             let mut register = format!("r{}", self.chance.random_range(0..REGISTERS));
             while self.histories.get(&register).is_some_and(|all| all.len() >= OPERATIONS_MAX) {
@@ -200,7 +200,7 @@ impl Clients {
                 _ => Ask::Set(0, value),
             };
             self.histories.entry(register.clone()).or_default();
-            (What::Register(register.clone()), register, op)
+            (OperationTarget::Register(register.clone()), register, op)
         };
         let request =
             RequestId(u128::from(self.chance.next_u64()) << 64 | u128::from(self.chance.next_u64()));
@@ -208,44 +208,53 @@ impl Clients {
         let slot = Arc::clone(&answer);
         let future = act(inside.handle.clone(), text, op, request);
         process.spawn(async move {
-            let told = future.await;
-            *slot.lock() = Some(told);
+            let op_result = future.await;
+            *slot.lock() = Some(op_result);
         });
-        self.going.push(Going { what, op, begun: clock::now(), host: id, starts: host.starts, answer });
+        self.pending.push(PendingOperation {
+            what,
+            op,
+            begun: clock::now(),
+            host: id,
+            starts: host.starts,
+            answer,
+        });
     }
 
-    fn note(&mut self, going: Going, told: Told) {
+    fn note(&mut self, pending: PendingOperation, op_result: OperationResult) {
         let now = clock::now();
-        match &told {
-            Told::Done(op, ret) => {
+        match &op_result {
+            OperationResult::Done(op, ret) => {
                 self.done += 1;
-                trace::told(&format!("{op:?} {ret:?}"));
+                trace::text_event(&format!("{op:?} {ret:?}"));
             }
-            Told::Nothing => trace::told("nothing"),
-            Told::Unknown(op) => {
+            OperationResult::Nothing => trace::text_event("nothing"),
+            OperationResult::Unknown(op) => {
                 self.unknown += 1;
-                trace::told(&format!("{op:?} unknown"));
+                trace::text_event(&format!("{op:?} unknown"));
             }
         }
-        match (going.what, told) {
-            (What::Register(register), told) => {
-                let operation = match told {
-                    Told::Nothing => return,
-                    Told::Done(op, ret) => {
-                        Operation { input: op, called: going.begun, returned: Some((now, ret)) }
+        match (pending.what, op_result) {
+            (OperationTarget::Register(register), op_result) => {
+                let operation = match op_result {
+                    OperationResult::Nothing => return,
+                    OperationResult::Done(op, ret) => {
+                        Operation { input: op, called: pending.begun, returned: Some((now, ret)) }
                     }
-                    Told::Unknown(op) => Operation { input: op, called: going.begun, returned: None },
+                    OperationResult::Unknown(op) => {
+                        Operation { input: op, called: pending.begun, returned: None }
+                    }
                 };
                 self.histories.entry(register).or_default().push(operation);
             }
-            (What::Element(element), Told::Done(_, Answer::Done)) => {
+            (OperationTarget::Element(element), OperationResult::Done(_, Answer::Done)) => {
                 self.added.insert(element);
             }
             // The write expects that the element does not exist yet. A refusal means that this request did not add it.
-            (What::Element(element), Told::Done(..) | Told::Nothing) => {
+            (OperationTarget::Element(element), OperationResult::Done(..) | OperationResult::Nothing) => {
                 self.not_added.insert(element);
             }
-            (What::Element(_), Told::Unknown(_)) => {}
+            (OperationTarget::Element(_), OperationResult::Unknown(_)) => {}
         }
     }
 

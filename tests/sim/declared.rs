@@ -166,7 +166,7 @@ impl Declared {
     /// Causes a few short faults, in the seconds in which peers find their places.
     fn disturb(&mut self, world: &mut World, work: Work<'_>) {
         for _ in 0..self.chance.random_range(0..6) {
-            self.mend(world);
+            self.end_all_faults(world);
             let ms = self.chance.random_range(0..1200);
             self.pass(world, work, ms);
             let any = self.chance.random_range(0..ADDRS.len());
@@ -181,7 +181,7 @@ impl Declared {
     }
 
     /// Ends all cuts, and starts all machines.
-    fn mend(&mut self, world: &mut World) {
+    fn end_all_faults(&mut self, world: &mut World) {
         world.net.heal();
         self.ports.lock().cut.clear();
         (0..ADDRS.len()).for_each(|machine| self.start(world, machine));
@@ -189,7 +189,7 @@ impl Declared {
 
     /// Waits until the peers of the three machines are the only members, all vote, and all know that.
     fn become_whole(&mut self, world: &mut World, work: Work<'_>) {
-        self.mend(world);
+        self.end_all_faults(world);
         let deadline = clock::now() + WHOLE_MS;
         while world.problem.is_none() {
             self.pass(world, work, 100);
@@ -276,7 +276,7 @@ impl Declared {
         if world.hosts.contains_key(&peer) {
             return world.fail(format!("{addr} has no data, and got the number of peer {peer}"));
         }
-        trace::told(&format!("{addr} is peer {peer}"));
+        trace::text_event(&format!("{addr} is peer {peer}"));
         self.kill(world, machine);
         let mut host = Host::new(peer, world.seed);
         host.is_first = matches!(place, Place::First);
@@ -294,7 +294,7 @@ impl Declared {
         if own.waiting.is_some() {
             return;
         }
-        trace::told(&format!("start {} without data", ADDRS[machine]));
+        trace::text_event(&format!("start {} without data", ADDRS[machine]));
         self.starts += 1;
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
         let newcomer = Arc::new(Newcomer::new(Arc::clone(&own.declaration)));
@@ -324,7 +324,7 @@ impl Declared {
     }
 
     fn cut_off(&self, world: &World, machine: usize) {
-        trace::told(&format!("{} is cut off", ADDRS[machine]));
+        trace::text_event(&format!("{} is cut off", ADDRS[machine]));
         self.ports.lock().cut.insert(ADDRS[machine]);
         let Some(peer) = self.machines[machine].peer else { return };
         for other in world.hosts.keys() {
@@ -334,7 +334,7 @@ impl Declared {
     }
 
     fn lose_disk(&mut self, world: &mut World, machine: usize) {
-        trace::told(&format!("{} loses its disk", ADDRS[machine]));
+        trace::text_event(&format!("{} loses its disk", ADDRS[machine]));
         self.kill(world, machine);
         if let Some(host) = self.machines[machine].peer.take().and_then(|peer| world.hosts.get_mut(&peer)) {
             host.is_gone = true;

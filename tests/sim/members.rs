@@ -75,7 +75,7 @@ impl Replacement {
             Stage::Leave => {
                 let members = world.members();
                 if !members.is_empty() && members.iter().all(|(member, _)| *member != self.old) {
-                    trace::told(&format!("peer {} is gone", self.old));
+                    trace::text_event(&format!("peer {} is gone", self.old));
                     world.kill(self.old, false);
                     if let Some(host) = world.hosts.get_mut(&self.old) {
                         host.is_gone = true;

@@ -12,7 +12,7 @@ use super::stalls::Stalls;
 use super::trace;
 use super::world::World;
 use crate::simulated::faults::{DiskFault, FaultPlan};
-use crate::simulated::net::Weather;
+use crate::simulated::net::LinkQuality;
 use crate::simulated::{chance, clock};
 
 /// The kinds of faults.
@@ -167,7 +167,7 @@ impl Nemesis {
             .collect();
         for host in failed {
             if let Some(process) = &world.hosts[&host].process {
-                trace::told(&format!(
+                trace::text_event(&format!(
                     "peer {host} stops: {:?} {:?}",
                     process.fatal.reason(),
                     process.refused.lock()
@@ -281,7 +281,7 @@ impl Nemesis {
         let ids: Vec<u64> = world.hosts.values().filter(|host| !host.is_gone).map(|host| host.id).collect();
         let any = ids[self.chance.random_range(0..ids.len())];
         let leader = world.leader().unwrap_or(any);
-        trace::told(&format!("fault {fault:?} {any} {leader}"));
+        trace::text_event(&format!("fault {fault:?} {any} {leader}"));
         if !fault.is_harmless() {
             self.done.push(fault);
         }
@@ -337,7 +337,7 @@ impl Nemesis {
                 self.later(200..4000, Undo::Heal);
             }
             Fault::Storm => {
-                let weather = Weather {
+                let weather = LinkQuality {
                     delay_ms: self.chance.random_range(0..30),
                     jitter_ms: self.chance.random_range(0..60),
                     loss: self.chance.random_range(0.0..0.2),
@@ -395,7 +395,7 @@ impl Nemesis {
             Fault::FlippedBit => {
                 self.kill(world, any, false);
                 if world.hosts[&any].medium.flip_bit() {
-                    trace::told(&format!("a bit flips at {any}"));
+                    trace::text_event(&format!("a bit flips at {any}"));
                 }
             }
             Fault::WrongClock => {

@@ -18,17 +18,17 @@ const TIMEOUT_MS: u64 = 30_000;
 pub(crate) fn overcome_all(world: &mut World) {
     let mut troubles: [fn(&mut World); 4] = [closed_port, new_addresses, long_absence, filling_disk];
     troubles.shuffle(&mut world.chance);
-    for trouble in troubles {
+    for fault in troubles {
         world.until("a leader", TIMEOUT_MS, |world| world.leader().is_some());
         if world.problem.is_none() {
-            trouble(world);
+            fault(world);
         }
     }
 }
 
-fn write(world: &mut World, via: u64, trouble: &str) {
+fn write(world: &mut World, via: u64, fault: &str) {
     if world.submit(via, Command::RecordActivity(Activity::Backup)).is_none() {
-        world.fail(format!("peer {via} takes no write {trouble}"));
+        world.fail(format!("peer {via} takes no write {fault}"));
     }
 }
 
@@ -42,7 +42,7 @@ fn applied(world: &World, peer: u64) -> u64 {
 
 /// The leader sends heartbeats, but nobody can connect to it.
 fn closed_port(world: &mut World) {
-    trace::told("the leader's port is closed");
+    trace::text_event("the leader's port is closed");
     let followers = followers(world);
     world.net.close_port(world.leader().unwrap());
     for follower in followers {
@@ -53,7 +53,7 @@ fn closed_port(world: &mut World) {
 
 /// All peers come back at new addresses, and are told only where one of them is.
 fn new_addresses(world: &mut World) {
-    trace::told("all peers move");
+    trace::text_event("all peers move");
     let peers = world.voters();
     for peer in &peers {
         world.kill(*peer, true);
@@ -79,7 +79,7 @@ fn new_addresses(world: &mut World) {
 
 /// A peer comes back to a leader that has joined meanwhile, and that no longer has the entries that it lacks.
 fn long_absence(world: &mut World) {
-    trace::told("a peer is away for long");
+    trace::text_event("a peer is away for long");
     let leader = world.leader().unwrap();
     let away = *followers(world).choose(&mut world.chance).unwrap();
     world.kill(away, false);
@@ -114,7 +114,7 @@ fn long_absence(world: &mut World) {
 
 /// The leader dies before or after it has planned an alert. Either way, the trouble gets one incident.
 fn filling_disk(world: &mut World) {
-    trace::told("a disk fills up, and the leader dies");
+    trace::text_event("a disk fills up, and the leader dies");
     let leader = world.leader().unwrap();
     let survivor = followers(world)[0];
     let forecast = Activity::DiskFilling { peer: PeerId(survivor), seconds_left: 86_400 };

@@ -90,7 +90,7 @@ pub(crate) struct Plan {
     /// How long faults are caused, in ms.
     pub(crate) ms: u64,
     /// Whether the troubles of [`progress`] come before the faults.
-    pub(crate) has_lasting_troubles: bool,
+    pub(crate) has_lasting_faults: bool,
     /// Whether the peers are [`Declared`], and each loses its disk before the faults.
     pub(crate) is_declared: bool,
 }
@@ -103,7 +103,7 @@ impl Default for Plan {
             fault_every: 1500,
             clients: 6,
             ms: 20_000,
-            has_lasting_troubles: false,
+            has_lasting_faults: false,
             is_declared: false,
         }
     }
@@ -115,7 +115,7 @@ impl Plan {
         Some(match name {
             "all" => Plan::default(),
             "calm" => Plan { faults: &[], fault_every: u64::MAX / 4, ms: 5_000, ..Plan::default() },
-            "progress" => Plan { faults: SESSIONS, ms: 3_000, has_lasting_troubles: true, ..Plan::default() },
+            "progress" => Plan { faults: SESSIONS, ms: 3_000, has_lasting_faults: true, ..Plan::default() },
             "declared" => {
                 Plan { faults: SESSIONS, clients: 2, ms: 3_000, is_declared: true, ..Plan::default() }
             }
@@ -179,7 +179,7 @@ fn run_here(seed: u64, plan: Plan) -> Report {
     if world.submit(1, objects::all()).is_none() {
         world.fail("the objects could not be made".to_string());
     }
-    if plan.has_lasting_troubles {
+    if plan.has_lasting_faults {
         progress::overcome_all(&mut world);
     }
     let mut work = Workload {
@@ -196,7 +196,7 @@ fn run_here(seed: u64, plan: Plan) -> Report {
         work.step(&world);
         world.step();
     }
-    trace::told("the faults end");
+    trace::text_event("the faults end");
     nemesis.end(&mut world);
     let deadline = clock::now() + CONVERGENCE_MS;
     while world.problem.is_none() && nemesis.replace(&mut world) {

@@ -45,7 +45,7 @@ impl Stalls {
     pub(crate) fn stall(&mut self, world: &mut World) {
         let Some(until) = self.begin() else { return };
         let peers = self.choose(world);
-        trace::told(&format!("stall of {peers:?} until {until}"));
+        trace::text_event(&format!("stall of {peers:?} until {until}"));
         self.stalls += 1;
         peers.into_iter().for_each(|peer| world.freeze(peer, until));
     }
@@ -55,7 +55,7 @@ impl Stalls {
         let Some(until) = self.begin() else { return };
         let peers = self.choose(world);
         self.wait_ms_max = [100, 300, 1000, 2500][self.chance.random_range(0..4)];
-        trace::told(&format!(
+        trace::text_event(&format!(
             "starvation of {peers:?} until {until}, up to {} ms at a time",
             self.wait_ms_max
         ));

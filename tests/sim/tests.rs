@@ -14,7 +14,7 @@ pub(crate) const ALL: &[Test] = &[
     ("no_task_is_lost_where_peers_stall_or_starve", where_peers_stall),
     ("clocks_that_leap_by_weeks_mislead_nobody", clocks_leap),
     ("five_peers_survive_too", five_peers),
-    ("peers_that_can_reach_each_other_make_progress", lasting_troubles),
+    ("peers_that_can_reach_each_other_make_progress", lasting_faults),
     ("declared_peers_are_one_control_plane_whichever_disk_is_lost", declared_peers),
     ("an_ordered_connection_delivers_nothing_behind_a_cut", net::nothing_arrives_behind_a_gap),
     ("the_same_seed_is_the_same_run", same_seed),
@@ -38,7 +38,7 @@ fn survive(plan: &'static str, seeds: std::ops::RangeInclusive<u64>) {
             .collect();
         for run in running {
             match run.join().expect("it does not panic") {
-                Ok(said) => print!("{said}"),
+                Ok(summary) => print!("{summary}"),
                 Err(why) => panic!("{why}"),
             }
         }
@@ -79,7 +79,7 @@ fn five_peers() {
     survive("five", 1..=2);
 }
 
-fn lasting_troubles() {
+fn lasting_faults() {
     survive("progress", 1..=2);
 }
 

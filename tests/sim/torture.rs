@@ -24,8 +24,8 @@ pub(crate) fn run(first: u64, minutes: u64, chosen: Option<&str>) -> ExitCode {
         let threads: Vec<_> = (next..next + 2).map(start).collect();
         next += 2;
         for (seed, thread) in threads {
-            let said = thread.join().unwrap_or_else(|_| Err("it panicked".to_string()));
-            match said.as_deref().map(Report::read) {
+            let outcome = thread.join().unwrap_or_else(|_| Err("it panicked".to_string()));
+            match outcome.as_deref().map(Report::read) {
                 Ok(Some(report)) => total.add(&report),
                 Ok(None) => total.failed.push((seed, "it printed no figures".to_string())),
                 Err(why) => total.failed.push((seed, why.clone())),

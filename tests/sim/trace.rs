@@ -25,21 +25,21 @@ pub(crate) fn event(what: &str, bytes: &[u8]) {
         trace.digest.update(&(bytes.len() as u64).to_be_bytes());
         trace.digest.update(bytes);
     });
-    if is_told() {
+    if is_printed() {
         println!("{:>8} {what} [{} bytes]", clock::now(), bytes.len());
     }
 }
 
 /// Adds an event that is described by a text.
-pub(crate) fn told(what: &str) {
+pub(crate) fn text_event(what: &str) {
     event(what, &[]);
 }
 
-fn is_told() -> bool {
+fn is_printed() -> bool {
     thread_local! {
-        static TOLD: bool = std::env::var_os("SIM_TRACE").is_some();
+        static IS_PRINTED: bool = std::env::var_os("SIM_TRACE").is_some();
     }
-    TOLD.with(|told| *told)
+    IS_PRINTED.with(|is_set| *is_set)
 }
 
 /// The number of events and their digest, in hexadecimal digits.

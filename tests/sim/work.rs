@@ -129,7 +129,7 @@ impl Ledger {
                 "task {task}: attempt {attempt} begins on peer {peer} at {now} after {same:?}"
             ));
         }
-        trace::told(&format!("task {task} attempt {attempt} begins on {peer}"));
+        trace::text_event(&format!("task {task} attempt {attempt} begins on {peer}"));
         executions.push(Execution {
             peer,
             session,
@@ -185,14 +185,14 @@ struct SimExecutor {
     ledger: Arc<Ledger>,
 }
 
-struct Going<'a> {
+struct RunningTask<'a> {
     ledger: &'a Ledger,
     task: TaskId,
     nth: usize,
     is_done: bool,
 }
 
-impl Drop for Going<'_> {
+impl Drop for RunningTask<'_> {
     fn drop(&mut self) {
         self.ledger.end(self.task, self.nth, self.is_done);
     }
@@ -210,7 +210,7 @@ impl Executor<ActionKind> for SimExecutor {
         let task = work.task.id;
         let session = work.task.executor.map_or(0, |executor| executor.session);
         let nth = self.ledger.begin(task, self.peer, session, work.task.attempt);
-        let mut going = Going { ledger: &self.ledger, task, nth, is_done: false };
+        let mut going = RunningTask { ledger: &self.ledger, task, nth, is_done: false };
         // The duration depends only on the task, not on the peer.
         let steps = 1 + task.0 % 23;
         if let ActionKind::Command(_) = action {

@@ -104,7 +104,7 @@ impl World {
             world.join(1, PeerRole::Voter);
         }
         world.until("all vote", TIMEOUT_MS, |world| world.voters().len() as u64 == setup.voters);
-        trace::told("founded");
+        trace::text_event("founded");
         world
     }
 
@@ -129,7 +129,7 @@ impl World {
         let mut host = Host::new(peer.0, self.seed);
         host.seeds = self.hosts.keys().copied().collect();
         host.start(&self.common);
-        trace::told(&format!("peer {peer} joins"));
+        trace::text_event(&format!("peer {peer} joins"));
         self.hosts.insert(peer.0, host);
         Some(peer.0)
     }
@@ -148,7 +148,7 @@ impl World {
             match answer {
                 Some(Ok(reply)) => return Some(reply),
                 Some(Err(SubmitError::Rejected(rejection))) => {
-                    trace::told(&format!("refused: {rejection}"));
+                    trace::text_event(&format!("refused: {rejection}"));
                     return None;
                 }
                 Some(Err(SubmitError::Engine(EngineError::Refused(_)))) | None => return None,
@@ -202,7 +202,7 @@ impl World {
                 process.step(clock::now(), host.wall_error_ms);
             }
         }
-        self.look();
+        self.inspect();
     }
 
     /// Waits until `holds` returns true. Records a violation if that takes too long.
@@ -213,22 +213,22 @@ impl World {
             }
             self.step();
         }
-        let seen: Vec<String> = self.hosts.values().map(tell).collect();
+        let seen: Vec<String> = self.hosts.values().map(describe_host).collect();
         self.fail(format!("not within {ms_max} ms: {what}; {}", seen.join("; ")));
     }
 
     /// Records a violation, if it is the first.
     pub(crate) fn fail(&mut self, problem: String) {
         if self.problem.is_none() {
-            trace::told(&problem);
+            trace::text_event(&problem);
             self.problem = Some(format!("at {} ms: {problem}", clock::now()));
         }
     }
 
-    fn look(&mut self) {
+    fn inspect(&mut self) {
         let mut found = Vec::new();
         for host in self.hosts.values() {
-            if let Err(problem) = self.checks.look(host) {
+            if let Err(problem) = self.checks.inspect(host) {
                 found.push(problem);
             }
         }
@@ -276,7 +276,7 @@ impl World {
             && host.process.is_none()
             && !host.is_gone
         {
-            trace::told(&format!("start {}", host.id));
+            trace::text_event(&format!("start {}", host.id));
             host.seeds = known;
             host.start(&common);
         }
@@ -287,7 +287,7 @@ impl World {
         if let Some(host) = self.hosts.get_mut(&host)
             && host.process.is_some()
         {
-            trace::told(&format!("kill {} {is_power_loss}", host.id));
+            trace::text_event(&format!("kill {} {is_power_loss}", host.id));
             host.kill(&self.net, is_power_loss);
         }
     }
@@ -306,7 +306,7 @@ impl World {
     }
 }
 
-fn tell(host: &Host) -> String {
+fn describe_host(host: &Host) -> String {
     let Some(process) = &host.process else { return format!("peer {} is down", host.id) };
     if let Some(why) = &*process.refused.lock() {
         return format!("peer {} does not start: {why}", host.id);

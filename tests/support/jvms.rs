@@ -29,7 +29,7 @@ pub fn free_port() -> u16 {
 
 /// How a JVM accepts connections.
 #[derive(Clone, Default)]
-pub struct Door {
+pub struct JmxAccess {
     /// The port. 0 means any free one.
     pub port: u16,
     /// The host name that the JVM reports, if it is not the real one.
@@ -71,26 +71,26 @@ pub fn compile(sources: &[PathBuf], into: &Path, class_path: &str) {
 impl Jvm {
     /// Starts a JVM without a password, and waits until it is ready.
     pub fn start() -> Jvm {
-        Jvm::start_as(&Door::default())
+        Jvm::start_as(&JmxAccess::default())
     }
 
     /// Starts a JVM and waits until it is ready.
-    pub fn start_as(door: &Door) -> Jvm {
-        Jvm::start_with(door, &[])
+    pub fn start_as(jmx_access: &JmxAccess) -> Jvm {
+        Jvm::start_with(jmx_access, &[])
     }
 
-    fn start_with(door: &Door, more: &[String]) -> Jvm {
-        let port = match door.port {
+    fn start_with(jmx_access: &JmxAccess, more: &[String]) -> Jvm {
+        let port = match jmx_access.port {
             0 => free_port(),
             port => port,
         };
-        let hostname = door.hostname.clone().unwrap_or_else(|| "127.0.0.1".to_string());
+        let hostname = jmx_access.hostname.clone().unwrap_or_else(|| "127.0.0.1".to_string());
         let dir = tempfile::tempdir().unwrap();
         let property = |name: &str, value: &dyn std::fmt::Display| {
             format!("-Dcom.sun.management.jmxremote.{name}={value}")
         };
         let java =
-            door.java_home.as_ref().map_or_else(|| PathBuf::from("java"), |home| home.join("bin/java"));
+            jmx_access.java_home.as_ref().map_or_else(|| PathBuf::from("java"), |home| home.join("bin/java"));
         let mut command = Command::new(java);
         command
             // Needed for forged objects. Java 8 ignores this variable and does not need it.
@@ -99,12 +99,15 @@ impl Jvm {
             .args(SHORT_LIVED)
             .arg(property("port", &port))
             // Sockets with and without TLS can't share a port.
-            .arg(property("rmi.port", &if matches!(door.tls, Some((_, false))) { free_port() } else { port }))
+            .arg(property(
+                "rmi.port",
+                &if matches!(jmx_access.tls, Some((_, false))) { free_port() } else { port },
+            ))
             .arg(property("host", &"127.0.0.1"))
-            .arg(property("authenticate", &door.credentials.is_some()))
-            .arg(property("ssl", &door.tls.is_some()))
+            .arg(property("authenticate", &jmx_access.credentials.is_some()))
+            .arg(property("ssl", &jmx_access.tls.is_some()))
             .arg(format!("-Djava.rmi.server.hostname={hostname}"));
-        if let Some((user, password)) = &door.credentials {
+        if let Some((user, password)) = &jmx_access.credentials {
             let passwords = dir.path().join("passwords");
             let access = dir.path().join("access");
             std::fs::write(&passwords, format!("{user} {password}\n")).unwrap();
@@ -114,7 +117,7 @@ impl Jvm {
             command.arg(property("password.file", &passwords.display()));
             command.arg(property("access.file", &access.display()));
         }
-        if let Some((store, registry)) = &door.tls {
+        if let Some((store, registry)) = &jmx_access.tls {
             command.arg(format!("-Djavax.net.ssl.keyStore={}", store.display()));
             command.arg("-Djavax.net.ssl.keyStorePassword=changeit");
             command.arg(property("registry.ssl", registry));
@@ -125,17 +128,17 @@ impl Jvm {
 
     /// Starts a JVM with this many additional agents, and returns their ports.
     #[allow(dead_code, reason = "the benchmarks ask for it")]
-    pub fn start_many(door: &Door, count: usize) -> (Jvm, Vec<u16>) {
+    pub fn start_many(jmx_access: &JmxAccess, count: usize) -> (Jvm, Vec<u16>) {
         let ports: Vec<u16> = (0..count).map(|_| free_port()).collect();
         let more: Vec<String> = ports.iter().map(u16::to_string).collect();
-        (Jvm::start_with(door, &more), ports)
+        (Jvm::start_with(jmx_access, &more), ports)
     }
 
     /// Starts a JVM with one additional agent, and returns its port. `guard` accepts any login, counts the logins, and uses
     /// TLS, but its registry does not. `trap` is not an agent: its registry returns an object of an unknown class.
-    pub fn start_beside(door: &Door, agent: &str) -> (Jvm, u16) {
+    pub fn start_beside(jmx_access: &JmxAccess, agent: &str) -> (Jvm, u16) {
         let port = free_port();
-        (Jvm::start_with(door, &[format!("{agent}={port}")]), port)
+        (Jvm::start_with(jmx_access, &[format!("{agent}={port}")]), port)
     }
 
     /// Its process id.
@@ -146,11 +149,11 @@ impl Jvm {
 
     /// The fixture's MBeans behind Jolokia, in a Jetty.
     pub fn jolokia() -> Jvm {
-        Jvm::jolokia_as(&Door::default())
+        Jvm::jolokia_as(&JmxAccess::default())
     }
 
-    /// The same, with user and password, and with TLS if `door` says so.
-    pub fn jolokia_as(door: &Door) -> Jvm {
+    /// The same, with user and password, and with TLS if `jmx_access` says so.
+    pub fn jolokia_as(jmx_access: &JmxAccess) -> Jvm {
         let jars =
             ["http", "io", "security", "server", "servlet", "util"].map(|part| format!("jetty9-{part}"));
         let jars = jars.iter().map(String::as_str).chain(["jolokia-core", "json-simple", "servlet-api"]);
@@ -165,10 +168,10 @@ impl Jvm {
         let mut command = Command::new("java");
         command.args(SHORT_LIVED);
         command.args(["-Xmx256m", "-cp", &class_path, "JolokiaFixture", &port.to_string()]);
-        if let Some((user, password)) = &door.credentials {
+        if let Some((user, password)) = &jmx_access.credentials {
             command.args([user, password]);
         }
-        if let Some((store, _)) = &door.tls {
+        if let Some((store, _)) = &jmx_access.tls {
             command.arg(store);
         }
         Jvm::begin(command, port, tempfile::tempdir().unwrap())
@@ -303,7 +306,7 @@ fn jdk_tool(name: &str) -> Command {
 }
 
 fn keytool(arguments: &[&str]) -> String {
-    let said = jdk_tool("keytool").args(arguments).output().unwrap();
-    assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stdout));
-    String::from_utf8_lossy(&said.stdout).into_owned()
+    let printed = jdk_tool("keytool").args(arguments).output().unwrap();
+    assert!(printed.status.success(), "{}", String::from_utf8_lossy(&printed.stdout));
+    String::from_utf8_lossy(&printed.stdout).into_owned()
 }

@@ -268,8 +268,8 @@ impl Plane {
     pub fn cli_json(&self, arguments: &[&str]) -> Value {
         let mut all = arguments.to_vec();
         all.extend(["-o", "json"]);
-        let said = self.cli_ok(&all);
-        serde_json::from_str(&said).unwrap_or_else(|error| panic!("{error}: {said}"))
+        let printed = self.cli_ok(&all);
+        serde_json::from_str(&printed).unwrap_or_else(|error| panic!("{error}: {printed}"))
     }
 
     /// Applies these YAML documents.

@@ -15,18 +15,18 @@ pub fn remote() -> RangeInclusive<u64> {
     25..=if crate::is_benchmark() { 25 } else { 150 }
 }
 
-/// Calls `look` until it returns `Ok`. After `timeout`, returns its last error.
+/// Calls `check` until it returns `Ok`. After `timeout`, returns its last error.
 /// Each pause is a tenth of the time so far, within `pauses_ms`.
 pub async fn poll<T, E, F: Future<Output = Result<T, E>>>(
     timeout: Duration,
     pauses_ms: RangeInclusive<u64>,
-    mut look: impl FnMut() -> F,
+    mut check: impl FnMut() -> F,
 ) -> Result<T, E> {
     let shortest = Duration::from_millis(*pauses_ms.start());
     let longest = Duration::from_millis(*pauses_ms.end());
     let began = Instant::now();
     loop {
-        match look().await {
+        match check().await {
             Err(_) if began.elapsed() < timeout => {}
             result => return result,
         }
@@ -34,13 +34,13 @@ pub async fn poll<T, E, F: Future<Output = Result<T, E>>>(
     }
 }
 
-/// Calls `look` until it returns `Ok`, for at most `timeout`. Then panics with the last result.
+/// Calls `check` until it returns `Ok`, for at most `timeout`. Then panics with the last result.
 pub async fn until<T, E: Debug, F: Future<Output = Result<T, E>>>(
     what: &str,
     timeout: Duration,
-    look: impl FnMut() -> F,
+    check: impl FnMut() -> F,
 ) -> T {
-    let result = poll(timeout, remote(), look).await;
+    let result = poll(timeout, remote(), check).await;
     result.unwrap_or_else(|last| panic!("waited {timeout:?} for {what}; last: {last:?}"))
 }
 

@@ -77,11 +77,11 @@ fn others_verdict(history: &[Operation<Ask, Answer>]) -> bool {
     let mut tester = LinearizabilityTester::new(Other::default());
     for (_, at, returns) in events {
         // Each operation has its own thread, so that one that never returns does not block others.
-        let said = match &history[at].returned {
+        let recorded = match &history[at].returned {
             Some((_, answer)) if returns => tester.on_return(at, *answer).map(|_| ()),
             _ => tester.on_invoke(at, history[at].input).map(|_| ()),
         };
-        said.expect("calls and returns are in order");
+        recorded.expect("calls and returns are in order");
     }
     tester.is_consistent()
 }

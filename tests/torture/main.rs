@@ -42,16 +42,16 @@ fn main() {
 }
 
 /// The options on the command line.
-struct Asked {
+struct Options {
     minutes: f64,
     seed: u64,
     peers: Option<usize>,
     faults: Vec<Fault>,
 }
 
-fn read(arguments: &[String]) -> Result<Asked, String> {
+fn read(arguments: &[String]) -> Result<Options, String> {
     let mut asked =
-        Asked { minutes: 10.0, seed: rand::random_range(1..1_000_000), peers: None, faults: Vec::new() };
+        Options { minutes: 10.0, seed: rand::random_range(1..1_000_000), peers: None, faults: Vec::new() };
     let mut rest = arguments.iter();
     while let Some(argument) = rest.next() {
         let mut value = || rest.next().ok_or(format!("{argument} takes a value"));

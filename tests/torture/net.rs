@@ -32,8 +32,8 @@ impl Net {
                 format!("10.{}.{}", 128 + number % 64, (number / 64) % 256)
             })
             .find(|subnet| {
-                ip_says(&["-o", "addr", "show", "to", &format!("{subnet}.0/24")])
-                    .is_ok_and(|said| said.is_empty())
+                ip_output(&["-o", "addr", "show", "to", &format!("{subnet}.0/24")])
+                    .is_ok_and(|printed| printed.is_empty())
             })
             .ok_or("no private network is free")?;
         let net = Net { tag, subnet, peers: 0 };
@@ -152,13 +152,13 @@ fn sweep() {
         let pid = name.strip_prefix("rst")?.split(end).next()?.parse::<u32>().ok()?;
         (!std::path::Path::new(&format!("/proc/{pid}")).exists()).then_some(())
     };
-    for line in ip_says(&["netns", "list"]).unwrap_or_default().lines() {
+    for line in ip_output(&["netns", "list"]).unwrap_or_default().lines() {
         let name = line.split_whitespace().next().unwrap_or_default();
         if gone(name, 'n').is_some() {
             let _ = ip(&["netns", "del", name]);
         }
     }
-    for line in ip_says(&["-br", "link", "show", "type", "bridge"]).unwrap_or_default().lines() {
+    for line in ip_output(&["-br", "link", "show", "type", "bridge"]).unwrap_or_default().lines() {
         let name = line.split_whitespace().next().unwrap_or_default();
         if gone(name, 'v').is_some() {
             let _ = ip(&["link", "del", name]);
@@ -173,10 +173,10 @@ fn expect(done: Result<(), String>) {
 }
 
 fn ip(arguments: &[&str]) -> Result<(), String> {
-    ip_says(arguments).map(|_| ())
+    ip_output(arguments).map(|_| ())
 }
 
-fn ip_says(arguments: &[&str]) -> Result<String, String> {
+fn ip_output(arguments: &[&str]) -> Result<String, String> {
     let output = Command::new("ip")
         .args(arguments)
         .stdin(Stdio::null())

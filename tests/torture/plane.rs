@@ -276,14 +276,14 @@ impl Plane {
         }
         poll(timeout.saturating_sub(began.elapsed()), 100..=100, async || {
             let mut applied = BTreeSet::new();
-            let mut said = Vec::new();
+            let mut reports = Vec::new();
             for place in self.places() {
                 let peers = self.ask(place, Method::GET, "peers", None).await.done().unwrap_or_default();
                 let name = &self.peers[place].name;
                 let own = self.peers[place].item_in(&peers);
                 let mine = own.and_then(|own| own["applied"].as_u64()).unwrap_or(0);
                 applied.insert(mine);
-                said.push(format!("{name}: {mine}"));
+                reports.push(format!("{name}: {mine}"));
             }
             // The replicated clock adds entries all the time, and the peers are not asked at exactly the same moment.
             let least = applied.first().copied().unwrap_or(0);
@@ -291,7 +291,7 @@ impl Plane {
             if least > 0 && most - least < 60 {
                 return Ok(began.elapsed());
             }
-            Err(format!("peers had not applied the same within {timeout:?}: {}", said.join(", ")))
+            Err(format!("peers had not applied the same within {timeout:?}: {}", reports.join(", ")))
         })
         .await
     }

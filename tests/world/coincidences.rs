@@ -222,7 +222,7 @@ fn machines_that_all_fail_in_one_batch_of_a_renewal_are_replaced_at_the_limit() 
 
 #[test]
 #[ignore = "slow"]
-fn hosts_do_not_take_turns_in_a_load_that_only_the_stronger_ones_can_carry() {
+fn hosts_do_not_alternate_under_a_load_that_only_the_stronger_ones_can_carry() {
     for (supply, max, load) in [(Supply::Cloud, 4, 552), (Supply::Pool, 6, 726)] {
         let scenario = scripted(Setup { supply, max, ..Setup::PLAIN }, &[(0, Load(load))]);
         assert_passes(&Scenario { seed: 19, calm_at: 1800, ..scenario }, FEATURE_LEVEL);

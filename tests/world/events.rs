@@ -26,7 +26,7 @@ impl World {
             let Some(position) = position.checked_rem(self.site.machines.len()) else { return };
             address.clone_from(&self.site.machines[position].address);
         }
-        self.tell(format!("* {event:?} {address}"));
+        self.add_to_story(format!("* {event:?} {address}"));
         match event {
             Event::Load(load) => self.site.load = load,
             Event::MachineBecomes(_, condition) => {
@@ -80,7 +80,7 @@ impl World {
 
     /// Broken machines stay broken, and a few readings are still lost.
     pub(crate) fn stop_faults(&mut self, load: u32) {
-        self.tell(format!("* the faults stop, and the load stays at {load}"));
+        self.add_to_story(format!("* the faults stop, and the load stays at {load}"));
         self.site.load = load;
         self.site.new_machines = Condition::Working;
         self.site.quota = None;
@@ -127,7 +127,7 @@ impl World {
 
     fn change_address(&mut self, old: &str) {
         let new = self.site.new_address();
-        self.tell(format!("* {old} is now {new}"));
+        self.add_to_story(format!("* {old} is now {new}"));
         let machine = self.site.machine_mut(old).unwrap();
         machine.address = new;
         machine.former_addresses.push(old.to_string());

@@ -138,7 +138,7 @@ impl World {
         self.orders.hold.take_if(|(_, until)| *until <= now);
         self.orders.cordons.retain(|_, time| now < time.end);
         if self.orders.reclaim_at.take_if(|at| *at <= now).is_some() {
-            self.tell("* people reclaim the machines".to_string());
+            self.add_to_story("* people reclaim the machines".to_string());
             self.plane.apply(Command::ReclaimMachines { forget: false }).unwrap();
         }
         let Some(run) = self.orders.release.open_run else {
@@ -147,7 +147,7 @@ impl World {
                 && self.orders.next_repeat <= now
             {
                 self.orders.next_repeat = now + 60;
-                self.tell("* people repeat the release that the backup lacks".to_string());
+                self.add_to_story("* people repeat the release that the backup lacks".to_string());
                 self.release();
             }
             return;
@@ -155,7 +155,7 @@ impl World {
         let (state, has_ended) =
             self.plane.read(|state| state.run(run).map(|run| (run.state, run.finished.is_some()))).unwrap();
         if has_ended {
-            self.tell(format!("the release has ended: {state:?}"));
+            self.add_to_story(format!("the release has ended: {state:?}"));
             self.orders.release.open_run = None;
             self.orders.release.has_failed = state != RunState::Succeeded;
             self.orders.repeats_release &= self.orders.release.has_failed;
@@ -179,7 +179,7 @@ impl World {
         let broken = self.site.machines.iter().filter(|machine| self.needs_person(machine));
         let broken: Vec<_> = broken.map(|machine| machine.address.clone()).collect();
         for address in &broken {
-            self.tell(format!("* people repair {address} after {incident}"));
+            self.add_to_story(format!("* people repair {address} after {incident}"));
             self.site.machine_mut(address).unwrap().condition = Condition::Working;
         }
         // rscaler does not follow a leaving machine to a new address, so it gets no sample for `busy`.
@@ -189,12 +189,12 @@ impl World {
             }
         }
         if self.plane.open_incidents().iter().any(|incident| incident.contains("`rscaler resume`")) {
-            self.tell("* people confirm the restored hosts, as an incident asks".to_string());
+            self.add_to_story("* people confirm the restored hosts, as an incident asks".to_string());
             self.plane.apply(Command::Resume).unwrap();
         }
         let has_failed = self.orders.release.has_failed || !self.orders.stranded.is_empty();
         if has_failed && self.site.now % 60 < INTERVAL {
-            self.tell(format!("* people repeat the failed release after {incident}"));
+            self.add_to_story(format!("* people repeat the failed release after {incident}"));
             if self.orders.release.has_failed && self.orders.release.is_hotfix {
                 self.give_order(Order::Hotfix);
             } else {
@@ -204,7 +204,7 @@ impl World {
             && self.site.now % 60 < INTERVAL
             && let Some(job) = self.unconfirmed_job()
         {
-            self.tell(format!("* people run {job} to confirm the versions after {incident}"));
+            self.add_to_story(format!("* people run {job} to confirm the versions after {incident}"));
             self.start_release(job, Build::Good);
         }
     }

@@ -87,7 +87,7 @@ pub(crate) fn reduce(mut scenario: Scenario, level: u16, rule: Rule) -> Scenario
 }
 
 /// Plays the scenario, and returns its story with the violation.
-pub(crate) fn tell(scenario: &Scenario, level: u16) -> String {
+pub(crate) fn play_and_describe(scenario: &Scenario, level: u16) -> String {
     let Outcome { verdict, story, .. } = play(scenario, level);
     story.text() + &verdict.err().map(|violation| violation.to_string()).unwrap_or_default()
 }

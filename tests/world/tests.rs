@@ -9,7 +9,7 @@ use crate::Seconds;
 use crate::oracle::Rule;
 use crate::scenario::{Event, Scenario, Setup, Supply, load_for};
 use crate::site::Condition;
-use crate::story::{is_verbose, reduce, tell};
+use crate::story::{is_verbose, play_and_describe, reduce};
 use crate::world::{Outcome, Requests, play};
 
 /// `WORLD_SEEDS` is one seed, or a range such as `0..10000`.
@@ -52,7 +52,7 @@ pub(crate) fn play_seeds(generate: fn(u64) -> Scenario, usual: Range<u64>) {
     assert!(panicked.is_empty(), "these seeds panic: {panicked:?}");
     if let Some((seed, rule)) = failures.first() {
         assert!(!is_verbose(), "these seeds fail: {failures:?}");
-        let story = tell(&reduce(generate(*seed), level, *rule), level);
+        let story = play_and_describe(&reduce(generate(*seed), level, *rule), level);
         panic!("{} of the seeds fail. The first, without its needless events:\n{story}", failures.len());
     }
 }
@@ -91,7 +91,7 @@ pub(crate) fn assert_passes(scenario: &Scenario, level: u16) {
     if is_verbose() {
         print!("{}", story.text());
     }
-    assert!(verdict.is_ok(), "{}", tell(scenario, level));
+    assert!(verdict.is_ok(), "{}", play_and_describe(scenario, level));
 }
 
 /// For a scenario in which caution has a known price: rscaler breaks no other rule, and serves at least this share of what the twin serves.
@@ -104,7 +104,7 @@ pub(crate) fn assert_passes_with_share(scenario: &Scenario, share: f64) {
 
 fn assert_only_level_11_breaks(rule: Rule, scenario: &Scenario) {
     let broken = play(scenario, ROTATION).verdict.err().map(|violation| violation.rule);
-    assert_eq!(broken, Some(rule), "{}", tell(scenario, ROTATION));
+    assert_eq!(broken, Some(rule), "{}", play_and_describe(scenario, ROTATION));
     assert_passes(scenario, FEATURE_LEVEL);
 }
 

@@ -74,7 +74,7 @@ impl World {
             story: Story::default(),
             backup: None,
         };
-        world.tell(format!("seed {} at level {level}: {:?}", scenario.seed, scenario.setup));
+        world.add_to_story(format!("seed {} at level {level}: {:?}", scenario.seed, scenario.setup));
         world
     }
 
@@ -153,7 +153,7 @@ impl World {
 
     /// The only way in which the control plane changes what serves. The oracle judges the act before it takes effect.
     pub(crate) fn act(&mut self, act: Act) {
-        self.tell(format!("rscaler {act}"));
+        self.add_to_story(format!("rscaler {act}"));
         let verdict = self.oracle.judge(&self.site, &self.orders, &act);
         self.note(verdict);
         match act {
@@ -170,12 +170,12 @@ impl World {
 
     pub(crate) fn note(&mut self, verdict: Verdict) {
         if let (Ok(()), Err(violation)) = (&self.verdict, &verdict) {
-            self.tell(violation.to_string());
+            self.add_to_story(violation.to_string());
             self.verdict = verdict;
         }
     }
 
-    pub(crate) fn tell(&mut self, line: String) {
+    pub(crate) fn add_to_story(&mut self, line: String) {
         self.story.add(self.site.now, line);
     }
 }

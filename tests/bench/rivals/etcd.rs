@@ -15,7 +15,7 @@ pub(crate) struct Etcd {
 
 impl Etcd {
     pub(crate) fn is_installed() -> bool {
-        Command::new("etcd").arg("--version").output().is_ok_and(|said| said.status.success())
+        Command::new("etcd").arg("--version").output().is_ok_and(|printed| printed.status.success())
     }
 
     pub(crate) async fn start() -> Etcd {

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use rscaler_linux::{History, Options, Plan};
 
-use crate::Asked;
+use crate::CommandLine;
 use crate::process::Usage;
 use crate::table::Table;
 use rscaler_test_support::prometheus::Server;
@@ -21,7 +21,7 @@ const READINGS: u32 = 240;
 const INTERVAL_MS: i64 = 15_000;
 const SYSTEMD: &str = "/lib/systemd/systemd";
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     this_machine(asked, table).await;
     if fs::metadata("/proc/self").unwrap().uid() == 0 && Path::new(SYSTEMD).exists() {
         booted_host(asked, table).await;
@@ -41,7 +41,7 @@ pub(super) async fn node_exporter(further: &str) -> Option<Server> {
     Server::start("prometheus-node-exporter", &arguments, "/metrics").await
 }
 
-async fn this_machine(asked: &Asked, table: &mut Table) {
+async fn this_machine(asked: &CommandLine, table: &mut Table) {
     let exporter = node_exporter("").await;
     let mut ours = Vec::new();
     let mut theirs = Vec::new();
@@ -60,7 +60,7 @@ async fn this_machine(asked: &Asked, table: &mut Table) {
     table.note(ROW, "memory of the exporter", &[Usage::of(&[exporter.pid()]).rss_mb], "MB");
 }
 
-async fn booted_host(asked: &Asked, table: &mut Table) {
+async fn booted_host(asked: &CommandLine, table: &mut Table) {
     let root = tempfile::tempdir().unwrap();
     let units = root.path().join("etc/systemd/system");
     fs::create_dir_all(units.join("multi-user.target.wants")).unwrap();

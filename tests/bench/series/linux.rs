@@ -18,7 +18,7 @@ use crate::process::{Usage, checkpoint, load_average, metric, term, value_in};
 use crate::rivals::other_stores::Product;
 use crate::table::Table;
 use crate::whole::{define, missed, stored};
-use crate::{Asked, light_hosts};
+use crate::{CommandLine, light_hosts};
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::prometheus::{Api, Server};
 
@@ -35,7 +35,7 @@ pub(super) struct Race {
 }
 
 impl Race {
-    pub(super) async fn start(asked: &Asked, count: usize, table: &mut Table) -> Race {
+    pub(super) async fn start(asked: &CommandLine, count: usize, table: &mut Table) -> Race {
         let hosts = light_hosts::start(count).await;
         let mut tasks = JoinSet::new();
         let (expose, exposed) = watch::channel(Arc::default());
@@ -58,7 +58,7 @@ impl Race {
     }
 }
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     let count = asked.hosts[0];
     let Race { plane, rival, hosts, _tasks } = Race::start(asked, count, table).await;
     let compares = rival.is_some();

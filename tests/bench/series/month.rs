@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::process::{Usage, checkpoint, load_average, settle};
 use crate::table::Table;
-use crate::{Asked, HOUR_MS};
+use crate::{CommandLine, HOUR_MS};
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::prometheus::{Api, Series, remote_write};
 
@@ -23,7 +23,7 @@ const DISKS: [&str; 2] = ["/", "/backup"];
 const DAYS_UNTIL_FULL: f64 = 20.0;
 const GB: f64 = 1e9;
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     let hosts: Vec<String> = (0..asked.hosts[0]).map(|number| format!("h{number:05}")).collect();
     let plane = Plane::start(1).await;
     define(&plane, &hosts).await;

@@ -216,7 +216,7 @@ impl Models {
 
     fn make(&mut self, id: SeriesId, values: &[f64]) -> Model {
         self.rounds.push(&mut self.store, id, values);
-        let mut made = Made::default();
+        let mut made = MemoryBlocks::default();
         while let Some(job) = self.store.take_jobs(1).pop() {
             let blocks = job.run(&made).unwrap();
             self.store.confirm(&job, &Vec::from_iter(blocks.iter().map(|block| block.meta)));
@@ -245,9 +245,9 @@ fn values(metric: &str, seed: usize, reading: Option<f64>, rounds: Rounds) -> Ve
 }
 
 #[derive(Default)]
-struct Made(BTreeMap<BlockId, Block>);
+struct MemoryBlocks(BTreeMap<BlockId, Block>);
 
-impl BlockSource for Made {
+impl BlockSource for MemoryBlocks {
     fn get(&self, id: &BlockId) -> Result<Option<Arc<[u8]>>, rscaler_series::Error> {
         Ok(self.0.get(id).map(|block| Arc::clone(&block.bytes)))
     }

@@ -15,7 +15,7 @@ use super::past::{self, Past, SUMMED_DAYS};
 use crate::process::{Usage, checkpoint, disk_bytes, load_average, metric};
 use crate::table::Table;
 use crate::whole::{define, missed};
-use crate::{Asked, light_hosts};
+use crate::{CommandLine, light_hosts};
 use rscaler_test_support::plane::{Peer, Plane, http_client};
 use rscaler_test_support::prometheus::{Api, SCRAPE_MS};
 use rscaler_test_support::wait::until;
@@ -26,10 +26,10 @@ const COUNTER: &str = "linux";
 /// The metric whose past is checked after each start.
 const METRIC: &str = "node_memory_MemAvailable_bytes";
 const INTERVAL: Duration = Duration::from_millis(SCRAPE_MS as u64);
-const PATIENCE: Duration = Duration::from_secs(1800);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(1800);
 const MB: f64 = 1024.0 * 1024.0;
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     for count in asked.hosts_or(&HOSTS) {
         with(*count, Duration::from_secs(asked.minutes * 60), table).await;
     }
@@ -92,7 +92,7 @@ async fn with(count: usize, time: Duration, table: &mut Table) {
 async fn until_all_are_read(plane: &Plane, count: usize) {
     let since = jiff::Timestamp::now().as_second();
     let query = format!("count(timestamp({METRIC}{{copy=''}}) > {since})");
-    until("all hosts to be read", PATIENCE, || async {
+    until("all hosts to be read", WAIT_TIMEOUT, || async {
         sleep(Duration::from_secs(2)).await;
         let read = number(plane, &query, jiff::Timestamp::now().as_second()).await;
         if read == Ok(count as f64) { Ok(()) } else { Err(read) }
@@ -105,7 +105,7 @@ async fn start(plane: &mut Plane, past: &Past) -> f64 {
     let http = http_client().build().unwrap();
     let began = Instant::now();
     plane.peers[0].restart();
-    plane.peers[0].ready(&http, PATIENCE).await.unwrap();
+    plane.peers[0].ready(&http, WAIT_TIMEOUT).await.unwrap();
     let (host, expected) = past.sums.last_key_value().unwrap();
     let query = format!("sum_over_time({METRIC}{{node='{host}',copy=''}}[{SUMMED_DAYS}d])");
     // The values are whole numbers, and their sum is exact.

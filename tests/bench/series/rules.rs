@@ -7,7 +7,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use super::linux::Race;
-use crate::Asked;
+use crate::CommandLine;
 use crate::process::{Usage, load_average, metric, term};
 use crate::table::Table;
 use rscaler_test_support::plane::{Plane, free_address};
@@ -31,7 +31,7 @@ const EXPRESSIONS: [&str; 10] = [
     "changes(node_boot_time_seconds[5m])",
 ];
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     let count = asked.exporters;
     let Race { plane, rival, hosts, _tasks } = Race::start(asked, count, table).await;
     let pids = plane.pids();

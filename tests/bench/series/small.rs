@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::host::node_exporter;
-use crate::Asked;
+use crate::CommandLine;
 use crate::process::{Usage, load_average, term, written_by_thread};
 use crate::table::Table;
 use crate::traffic::{Meter, Traffic};
@@ -52,7 +52,7 @@ struct Measured {
     threads: BTreeMap<String, u64>,
 }
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn measure(asked: &CommandLine, table: &mut Table) {
     if !Meter::is_installed() {
         return table.skipped(ROW, "a small fleet", "needs ss (Debian: iproute2)");
     }
@@ -61,7 +61,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     }
 }
 
-async fn with(count: usize, asked: &Asked, table: &mut Table) {
+async fn with(count: usize, asked: &CommandLine, table: &mut Table) {
     let hosts: Vec<Host> = (0..count).map(|_| Host::start()).collect();
     let plane = Plane::start(3).await;
     add(&plane, &hosts);
@@ -201,7 +201,7 @@ impl Measured {
         let mut meter = Meter::new();
         for second in 1..=seconds {
             sleep_until(began + Duration::from_secs(second)).await;
-            meter.look();
+            meter.sample_sockets();
         }
         let mut threads = written_by_thread(&pids);
         for (name, bytes) in &mut threads {

@@ -22,20 +22,23 @@ async fn one_command_leads_from_an_address_to_metrics_and_triggers() {
 
     // A key that is not trusted leaves nothing behind.
     for more in [&[][..], &["--fingerprint", "SHA256:other", "--yes"]] {
-        let (ok, said) = add(more);
-        assert!(!ok && said.contains(&host.fingerprint()), "{said}");
+        let (ok, output) = add(more);
+        assert!(!ok && output.contains(&host.fingerprint()), "{output}");
         for kind in ["nodes", "ssh-profiles", "clusters", "counters"] {
             assert_eq!(plane.get(kind).await.unwrap()["items"], json!([]), "{kind}");
         }
     }
-    let (ok, said) = add(&["--fingerprint", &host.fingerprint()]);
-    assert!(ok && said.contains("/hosts/box"), "{said}");
+    let (ok, output) = add(&["--fingerprint", &host.fingerprint()]);
+    assert!(ok && output.contains("/hosts/box"), "{output}");
     let tested = plane.post("nodes/box/test-connection", json!({})).await.unwrap();
     assert_eq!(tested["fingerprint"], host.fingerprint());
-    let (ok, said) = add(&["--fingerprint", "SHA256:other"]);
-    assert!(!ok && said.contains("not among the given ones"), "{said}");
-    let (ok, said) = add(&["--triggers"]);
-    assert!(ok && said.contains("known already") && said.contains("triggers created: host-down, "), "{said}");
+    let (ok, output) = add(&["--fingerprint", "SHA256:other"]);
+    assert!(!ok && output.contains("not among the given ones"), "{output}");
+    let (ok, output) = add(&["--triggers"]);
+    assert!(
+        ok && output.contains("known already") && output.contains("triggers created: host-down, "),
+        "{output}"
+    );
     Api::of_peer(&plane, 0).until_found("node_memory_MemTotal_bytes{node='box'} > 0").await;
     assert_eq!(plane.get("triggers/memory").await.unwrap()["depends_on"], json!(["host-down"]));
 
@@ -47,16 +50,16 @@ async fn one_command_leads_from_an_address_to_metrics_and_triggers() {
     let other = Host::start();
     plane.apply("{kind: cluster, name: db}");
     plane.send(reqwest::Method::PATCH, "nodes/box", Some(json!({"cluster": "db"}))).await.unwrap();
-    let (ok, said) = add(&["--triggers"]);
-    assert!(ok && !said.contains("triggers created"), "{said}");
+    let (ok, output) = add(&["--triggers"]);
+    assert!(ok && !output.contains("triggers created"), "{output}");
     let address = format!("{}@{}:{}", host.user(), other.address(), other.port());
-    let said = plane.cli(&["nodes", "add", &address, "-i", key.to_str().unwrap()]).stderr;
-    assert!(String::from_utf8_lossy(&said).contains(&format!("with ssh-profile `{}`", host.user())));
+    let output = plane.cli(&["nodes", "add", &address, "-i", key.to_str().unwrap()]).stderr;
+    assert!(String::from_utf8_lossy(&output).contains(&format!("with ssh-profile `{}`", host.user())));
 
     host.new_host_keys();
     host.restart();
-    let (ok, said) = add(&["--yes"]);
-    assert!(!ok && said.contains("has changed"), "{said}");
+    let (ok, output) = add(&["--yes"]);
+    assert!(!ok && output.contains("has changed"), "{output}");
     assert!(plane.get("nodes/box").await.is_ok());
 }
 

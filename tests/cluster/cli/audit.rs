@@ -45,10 +45,10 @@ async fn the_trail_is_whole_after_a_failover_and_shows_what_was_done_to_its_expo
     let without_second =
         export.split_inclusive('\n').enumerate().filter(|(at, _)| *at != 1).map(|(_, line)| line);
     assert_eq!(verify(without_second.collect(), &["--offline"]), (1, "number 2 is missing\n".to_string()));
-    let (status, said) = verify(export.replace("token/ci", "token/cd"), &["--offline"]);
-    assert!(status == 1 && said.contains("does not fit its hash"), "{said}");
-    let (status, said) = verify(export.replace(r#""after":"web""#, r#""after":"db""#), &[]);
-    assert!(status == 1 && said.contains("differs from what the control plane has"), "{said}");
+    let (status, printed) = verify(export.replace("token/ci", "token/cd"), &["--offline"]);
+    assert!(status == 1 && printed.contains("does not fit its hash"), "{printed}");
+    let (status, printed) = verify(export.replace(r#""after":"web""#, r#""after":"db""#), &[]);
+    assert!(status == 1 && printed.contains("differs from what the control plane has"), "{printed}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -12,7 +12,7 @@ async fn mistakes_are_answered_with_what_would_be_right() {
     plane.post("clusters", json!({"name": "web"})).await.unwrap();
     plane.post("nodes", json!({"name": "web01", "cluster": "web", "hostname": "10.0.0.1"})).await.unwrap();
 
-    for (method, path, body, status, said) in [
+    for (method, path, body, status, expected) in [
         (Method::POST, "clusters", json!({"name": "Web"}), 422, "name"),
         (Method::POST, "clusters", json!({"name": "web"}), 409, "web"),
         (Method::POST, "clusters", json!({"name": "x", "colour": "red"}), 422, "colour"),
@@ -28,7 +28,7 @@ async fn mistakes_are_answered_with_what_would_be_right() {
         // The API documents that unknown fields lead to 400 or 422. Both name the field.
         let right = code == status || (status == 422 && code == 400);
         assert!(right, "{method} {path} {body:?}: {code} {problem}");
-        assert!(problem.to_string().contains(said), "{method} {path}: {problem}");
+        assert!(problem.to_string().contains(expected), "{method} {path}: {problem}");
     }
 }
 
@@ -42,7 +42,7 @@ async fn the_cli_says_what_is_wrong_and_exits_as_documented() {
     let no_file = plane.path("none.yaml");
     std::fs::write(&no_file, "# nothing\n").unwrap();
     let in_file = format!("{bad}:3: node web01: cluster: ");
-    for (arguments, code, said) in [
+    for (arguments, code, expected) in [
         (vec!["apply", "-f", bad], 1, in_file.as_str()),
         (vec!["apply", "--prune", "--yes", "-f", no_file.to_str().unwrap()], 1, "would delete everything"),
         (vec!["apply", "-f", "/does/not/exist"], 1, "/does/not/exist"),
@@ -58,7 +58,7 @@ async fn the_cli_says_what_is_wrong_and_exits_as_documented() {
         let output = plane.cli(&arguments);
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{arguments:?}: {stderr}");
-        assert!(stderr.contains(said), "{arguments:?}: {stderr}");
+        assert!(stderr.contains(expected), "{arguments:?}: {stderr}");
     }
     // `RSCALER_API` is the address for clients. It must not become the address on which the peer listens.
     let output = std::process::Command::new(binary())

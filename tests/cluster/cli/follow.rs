@@ -130,8 +130,8 @@ async fn only_an_admin_of_everything_sets_a_url_or_a_script() {
     };
     let other_url = json!({"url": format!("{}/other", discovery.url)});
     for follow in [other_url, json!({"url": null, "token": null, "script": "echo web01"})] {
-        let said = patch(json!({"follow": follow}));
-        assert!(said.contains("for the whole control plane"), "{said}");
+        let reported = patch(json!({"follow": follow}));
+        assert!(reported.contains("for the whole control plane"), "{reported}");
     }
     assert_eq!(patch(json!({"description": "ours"})), "");
     hosts(&plane, 1).await;
@@ -169,8 +169,8 @@ async fn a_script_runs_confined_and_its_failure_shows_no_secret() {
     follow(r#"[ "$1" = --list ] && ! ls "$DATA" >&2 && echo '{"web": ["127.9.8.1", "127.9.8.2"]}'"#);
     assert_eq!(hosts(&plane, 2).await[1]["labels"]["group.web"], "true");
     follow(r#"echo 127.9.8.1; echo "$KEY has expired" >&2; exit 3"#);
-    let said = troubles(&plane, &["inventory-fails"]).await;
-    assert!(said.contains("exit code 3: *** has expired"), "{said}");
+    let reported = troubles(&plane, &["inventory-fails"]).await;
+    assert!(reported.contains("exit code 3: *** has expired"), "{reported}");
     hosts(&plane, 2).await;
 }
 
@@ -218,8 +218,8 @@ async fn hosts_follow_the_real_ansible_inventory_on_a_control_host() {
 
     // By default, Ansible would only warn, and print the hosts without their addresses.
     write("2.yml", "plugin: mistyped");
-    let said = troubles(&plane, &["inventory-fails"]).await;
-    assert!(said.contains("unknown plugin 'mistyped'"), "{said}");
+    let reported = troubles(&plane, &["inventory-fails"]).await;
+    assert!(reported.contains("unknown plugin 'mistyped'"), "{reported}");
     assert_eq!(hosts(&plane, 2).await[1]["hostname"], "127.9.8.2");
 }
 

@@ -99,8 +99,8 @@ async fn objects_are_listed_described_and_suggested() {
     let dry_run = "run --host db01,web1 --dry-run -- true";
     for line in ["get host web1", "describe host/web1", "run --host web1 -- true", dry_run, "logs host web1"]
     {
-        let (status, said) = failure(&plane, line);
-        assert!(status == 1 && said.contains("did you mean `web01`?"), "{line}: {said}");
+        let (status, printed) = failure(&plane, line);
+        assert!(status == 1 && printed.contains("did you mean `web01`?"), "{line}: {printed}");
     }
     for options in ["--host x* -- true", "--cluster nope -- true", "--host web01 --action nope"] {
         assert_eq!(failure(&plane, &format!("run --dry-run {options}")).0, 1, "{options}");
@@ -128,13 +128,13 @@ async fn objects_are_changed_without_a_file_and_deleted_with_one() {
     assert_eq!(ok("label host db01 release- zone=b"), "node/db01 labeled\n");
     assert_eq!(db01()["labels"], json!({"zone": "b"}));
     assert!(failure(&plane, "label host db01 p=1,q=2").1.contains("`p=1 q=2`"));
-    for (line, says) in [
+    for (line, expected) in [
         ("label host db01 zone- rack=7", "rack"),
         ("patch host db01 port=2200", "port: 22 -> 2200"),
         ("disable trigger web-busy", "enabled: true -> false"),
     ] {
         let plan = ok(&format!("{line} --dry-run"));
-        assert!(plan.contains("would be updated") && plan.contains(says), "{line}: {plan}");
+        assert!(plan.contains("would be updated") && plan.contains(expected), "{line}: {plan}");
     }
     assert_eq!((&db01()["port"], &db01()["labels"]), (&json!(22), &json!({"zone": "b"})));
     assert!(failure(&plane, "patch host db01 cluster=nope --dry-run").1.contains("no cluster `nope`"));
@@ -244,8 +244,8 @@ async fn the_work_and_the_alerts_of_a_host_are_found() {
     assert!(stderr(&newest).contains("raise --limit"), "{}", stderr(&newest));
     let names = stdout(&newest).trim().replace('\n', " ");
     assert_eq!(plane.cli_json(&words(&format!("describe {names}"))).as_array().unwrap().len(), 2);
-    let (status, said) = failure(&plane, "cancel run/998 run/999");
-    assert!(status == 1 && said.contains("998") && said.contains("999"), "{said}");
+    let (status, printed) = failure(&plane, "cancel run/998 run/999");
+    assert!(status == 1 && printed.contains("998") && printed.contains("999"), "{printed}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -274,7 +274,7 @@ fn fields_are_explained_without_a_peer() {
             .output()
             .unwrap()
     };
-    for (path, says) in [
+    for (path, expected) in [
         ("host", "hostname (text), required"),
         ("triggers.for", "(duration), default 0s"),
         ("trigger.steps.target", "firing-node"),
@@ -282,7 +282,7 @@ fn fields_are_explained_without_a_peer() {
         ("action.ansible", "playbook ("),
     ] {
         let output = explain(path);
-        assert!(stdout(&output).contains(says), "{path}: {}{}", stdout(&output), stderr(&output));
+        assert!(stdout(&output).contains(expected), "{path}: {}{}", stdout(&output), stderr(&output));
     }
     assert!(stderr(&explain("trigger.step")).contains("did you mean `steps`?"));
 }

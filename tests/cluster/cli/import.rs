@@ -20,12 +20,12 @@ async fn the_configuration_of_pyscaler_can_be_applied_and_its_fabfile_runs() {
     command.arg(fixture.join("dump.json")).arg("--files").arg(&fixture);
     command.env_remove("RSCALER_API").env_remove("RSCALER_TOKEN");
     let output = command.stdout(std::fs::File::create(&fleet).unwrap()).output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(output.status.success(), "{said}");
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(output.status.success(), "{printed}");
     let mode = std::fs::metadata(&fleet).unwrap().permissions().mode() & 0o777;
     assert_eq!(mode, 0o600, "it contains passwords");
-    assert!(said.contains("keep them private") && !said.contains("jmx-password"), "{said}");
-    assert!(said.contains("rscaler secret set id_rsa < /home/pyscaler/.ssh/id_rsa"), "{said}");
+    assert!(printed.contains("keep them private") && !printed.contains("jmx-password"), "{printed}");
+    assert!(printed.contains("rscaler secret set id_rsa < /home/pyscaler/.ssh/id_rsa"), "{printed}");
 
     plane.apply("{kind: secret, name: id_rsa, value: a key}");
     let applied = plane.cli_ok(&["apply", "-f", fleet.to_str().unwrap()]);

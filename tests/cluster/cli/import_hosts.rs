@@ -46,23 +46,23 @@ impl Home {
 
     #[track_caller]
     fn import(&self, arguments: &str) -> Imported {
-        let (status, documents, said) = self.run(&format!("{arguments} -o json"));
-        assert_eq!(status, Some(0), "{said}");
-        Imported { documents: serde_json::from_str(&documents).unwrap(), said }
+        let (status, documents, printed) = self.run(&format!("{arguments} -o json"));
+        assert_eq!(status, Some(0), "{printed}");
+        Imported { documents: serde_json::from_str(&documents).unwrap(), printed }
     }
 
     /// What an import says that must fail.
     #[track_caller]
     fn refusal(&self, arguments: &str) -> String {
-        let (status, documents, said) = self.run(arguments);
-        assert_eq!((status, documents.as_str()), (Some(1), ""), "{said}");
-        said
+        let (status, documents, printed) = self.run(arguments);
+        assert_eq!((status, documents.as_str()), (Some(1), ""), "{printed}");
+        printed
     }
 }
 
 struct Imported {
     documents: Vec<Value>,
-    said: String,
+    printed: String,
 }
 
 impl Imported {
@@ -75,7 +75,7 @@ impl Imported {
     fn get(&self, kind: &str, name: &str) -> &Value {
         let found =
             self.documents.iter().find(|document| document["kind"] == kind && document["name"] == name);
-        found.unwrap_or_else(|| panic!("no {kind} {name} among {:?}\n{}", self.names(kind), self.said))
+        found.unwrap_or_else(|| panic!("no {kind} {name} among {:?}\n{}", self.names(kind), self.printed))
     }
 
     #[track_caller]
@@ -99,19 +99,19 @@ impl Imported {
     fn source(&self, node: &str, field: &str) -> &str {
         let start =
             format!("  rscaler secret set {} ", self.profile_of(node)[field]["secret"].as_str().unwrap());
-        self.said.lines().find_map(|line| line.strip_prefix(&start)).unwrap().trim()
+        self.printed.lines().find_map(|line| line.strip_prefix(&start)).unwrap().trim()
     }
 
     #[track_caller]
-    fn assert_says(&self, parts: &[&str]) {
+    fn assert_printed(&self, parts: &[&str]) {
         for part in parts {
-            assert!(self.said.contains(part), "`{part}` is not in:\n{}", self.said);
+            assert!(self.printed.contains(part), "`{part}` is not in:\n{}", self.printed);
         }
     }
 
     #[track_caller]
     fn assert_hides(&self, secret: &str) {
-        let all = format!("{}\n{}", json!(self.documents), self.said);
+        let all = format!("{}\n{}", json!(self.documents), self.printed);
         assert!(!all.contains(secret), "`{secret}` is in:\n{all}");
     }
 }
@@ -140,9 +140,9 @@ async fn imported_hosts_can_be_applied_and_run_commands() {
         ("ansible-inventory inventory", "by-ansible"),
         ("hosts hosts.csv", "by-csv"),
     ] {
-        let (status, documents, said) = home.run(arguments);
-        assert_eq!(status, Some(0), "{said}");
-        for line in said.lines().filter_map(|line| line.strip_prefix("  rscaler ")) {
+        let (status, documents, printed) = home.run(arguments);
+        assert_eq!(status, Some(0), "{printed}");
+        for line in printed.lines().filter_map(|line| line.strip_prefix("  rscaler ")) {
             let mut shell = home.command("sh");
             shell.envs(
                 plane
@@ -170,8 +170,8 @@ async fn ten_thousand_hosts_are_applied_in_two_parts() {
     home.write(".ssh/config", blocks.collect::<String>() + "Host *\n  User ops\n");
     let all = home.import("ssh-config");
     assert_eq!(all.route("web9999"), "ops@127.1.39.249:22");
-    assert!(all.said.lines().count() < 10, "{}", all.said);
-    all.assert_says(&["these are 10002", "`--part 1` to `--part 2`"]);
+    assert!(all.printed.lines().count() < 10, "{}", all.printed);
+    all.assert_printed(&["these are 10002", "`--part 1` to `--part 2`"]);
 
     // These nodes have no profile, so the peer connects to none.
     home.write("list", "127.1.[0:39].[0:249]\n");
@@ -193,7 +193,7 @@ fn options_name_the_cluster_and_the_login() {
     );
     assert_eq!(plain.source("web02", "key"), "< ~/.ssh/id_ed25519");
     assert_eq!(plain.profile_of("web02")["host_key"], "accept-new");
-    plain.assert_says(&[
+    plain.assert_printed(&[
         "web01: no user is named, so there is no SSH profile",
         "web02: the host key of the first connection",
     ]);
@@ -203,13 +203,13 @@ fn options_name_the_cluster_and_the_login() {
     assert_eq!((given.names("cluster"), given.source("web01", "key")), (vec!["web"], "< ops.pem"));
     assert_eq!(given.profile_of("web01")["host_key"], "strict");
 
-    let (status, _, said) = home.run("hosts list --part 2");
-    assert!(status == Some(2) && said.contains("the last one is 1"), "{said}");
+    let (status, _, printed) = home.run("hosts list --part 2");
+    assert!(status == Some(2) && printed.contains("the last one is 1"), "{printed}");
 
     let existing = home.import("hosts list --ssh-profile ops");
     assert!(existing.names("ssh-profile").is_empty());
     assert_eq!(existing.get("node", "web02")["ssh_profile"], "ops");
-    existing.assert_says(&["web02: ssh-profile ops replaces the user"]);
+    existing.assert_printed(&["web02: ssh-profile ops replaces the user"]);
 }
 
 #[test]
@@ -227,8 +227,8 @@ fn other_files_are_refused_without_being_quoted() {
             ("large", "at most 32 MiB"),
             ("gone", "cannot read gone"),
         ] {
-            let said = home.refusal(&format!("{format} {file}"));
-            assert!(said.contains(why) && said.lines().count() == 1, "{format} {file}: {said}");
+            let printed = home.refusal(&format!("{format} {file}"));
+            assert!(printed.contains(why) && printed.lines().count() == 1, "{format} {file}: {printed}");
         }
     }
 }

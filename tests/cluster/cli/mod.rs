@@ -132,9 +132,9 @@ fn edit(plane: &Plane, script: &str) -> Output {
 }
 
 /// The rejected document, which was saved in a file that the message names.
-fn kept(said: &str) -> String {
-    let path = said.split("what you wrote is in ").nth(1).and_then(|rest| rest.split(';').next());
-    std::fs::read_to_string(path.unwrap_or_else(|| panic!("no file is named: {said}"))).unwrap()
+fn kept(printed: &str) -> String {
+    let path = printed.split("what you wrote is in ").nth(1).and_then(|rest| rest.split(';').next());
+    std::fs::read_to_string(path.unwrap_or_else(|| panic!("no file is named: {printed}"))).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -191,8 +191,8 @@ async fn apply_shows_what_would_change_and_undoes_nobodys_change() {
     plane.apply("{kind: cluster, name: web, description: theirs}");
     let refused = with_input(plane.cli_command(&["apply", "-f", "-"]), &mine);
     assert_eq!(refused.status.code(), Some(1));
-    let said = stderr(&refused);
-    assert!(said.contains("description: \"theirs\" now, \"mine\" in the document"), "{said}");
+    let printed = stderr(&refused);
+    assert!(printed.contains("description: \"theirs\" now, \"mine\" in the document"), "{printed}");
     assert!(plane.cli_ok(&["get", "cluster", "web"]).contains("theirs"));
 }
 
@@ -241,9 +241,9 @@ async fn records_say_what_was_run_by_whom_and_from_where() {
     plane.apply(FLEET);
     plane.cli_ok(&["run", "--node", "web01", "--sudo", "--timeout", "20s", "--detach", "--", "uptime", "-p"]);
     for records in [&["runs", "list"][..], &["runs", "show", "1"], &["events"]] {
-        let said = plane.cli_ok(records);
+        let printed = plane.cli_ok(records);
         for part in ["sudo uptime -p", "token/admin", "127.0.0.1", "web01"] {
-            assert!(said.contains(part), "{records:?} without {part}: {said}");
+            assert!(printed.contains(part), "{records:?} without {part}: {printed}");
         }
     }
     assert!(plane.cli_ok(&["tasks", "list"]).contains("sudo uptime -p"));
@@ -260,11 +260,11 @@ async fn records_say_what_was_run_by_whom_and_from_where() {
         assert_eq!(plane.cli_ok(&["runs", "list", "--cause", causes]).contains("uptime"), is_listed);
     }
     plane.apply("{kind: action, name: in-turns, type: command, script: uptime, batch: 1}");
-    let in_turns = plane.cli(&["run", "--cluster", "web", "--action", "in-turns", "--dry-run"]);
-    assert!(stderr(&in_turns).contains("goes on after failures"), "{in_turns:?}");
+    let in_batches = plane.cli(&["run", "--cluster", "web", "--action", "in-turns", "--dry-run"]);
+    assert!(stderr(&in_batches).contains("goes on after failures"), "{in_batches:?}");
     let refused = plane.cli(&["trigger", "execute", "web-busy"]);
-    let said = (refused.status.code(), stderr(&refused));
-    assert_eq!(said, (Some(2), "rscaler: the steps of `web-busy` need `--host`\n".to_string()));
+    let printed = (refused.status.code(), stderr(&refused));
+    assert_eq!(printed, (Some(2), "rscaler: the steps of `web-busy` need `--host`\n".to_string()));
     let shown = plane.cli_ok(&["trigger", "show", "web-busy"]);
     assert!(shown.contains("load1 > 4 for 5m, or no data for 3m"), "{shown}");
 }
@@ -321,8 +321,11 @@ async fn away_from_loopback_the_api_has_a_certificate_of_its_own() {
     .await;
     let untrusted = status(None, "https");
     assert_eq!(untrusted.status.code(), Some(3));
-    let said = stderr(&untrusted);
-    assert!(said.contains("certificate") && said.contains("--ca") && said.contains("ca.crt"), "{said}");
+    let printed = stderr(&untrusted);
+    assert!(
+        printed.contains("certificate") && printed.contains("--ca") && printed.contains("ca.crt"),
+        "{printed}"
+    );
     let plain = status(None, "http");
     assert!(stderr(&plain).contains("use https://"), "{}", stderr(&plain));
     let missing = status(Some(Path::new("/does/not/exist")), "https");

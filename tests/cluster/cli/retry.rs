@@ -23,9 +23,9 @@ async fn a_command_is_repeated_until_it_succeeds_and_each_failure_is_reported() 
 
     let flaky = format!("echo >>{0}; [ $(wc -l <{0}) = 2 ]", attempts.path().display());
     let ran = plane.cli(&["run", "--host", "box", "--retry", "2", "--", &flaky]);
-    let said = String::from_utf8_lossy(&ran.stderr);
-    assert!(ran.status.success() && said.contains("box: attempt 1 has failed (exit code 1)"), "{said}");
-    assert!(!said.contains("attempt 2"), "{said}");
+    let output = String::from_utf8_lossy(&ran.stderr);
+    assert!(ran.status.success() && output.contains("box: attempt 1 has failed (exit code 1)"), "{output}");
+    assert!(!output.contains("attempt 2"), "{output}");
     assert_eq!(fs::read_to_string(attempts.path()).unwrap(), "\n\n");
 }
 

@@ -77,8 +77,8 @@ fn read_settings(example: &str) -> Result<(), String> {
         .arg(file)
         .arg("--data-dir")
         .arg(dir.path().join("data"));
-    let said = stderr(&server.env_clear().stdin(Stdio::null()).output().unwrap());
-    if said.lines().count() == 1 && said.contains("`never`") { Ok(()) } else { Err(said) }
+    let printed = stderr(&server.env_clear().stdin(Stdio::null()).output().unwrap());
+    if printed.lines().count() == 1 && printed.contains("`never`") { Ok(()) } else { Err(printed) }
 }
 
 /// Checks the examples of a page from top to bottom, and returns why they were refused.
@@ -114,8 +114,8 @@ async fn a_peer_takes_every_yaml_example_and_no_wrong_one() {
         ("# /etc/rscaler/rscaler.yaml\ngrace: soon", "soon"),
         ("# prometheus.yml\nremote_write: [", "line"),
     ] {
-        let said =
+        let printed =
             refused(&plane, &mut fleet.clone(), &Page::parse("new.md", &format!("```yaml\n{wrong}\n```")));
-        assert!(said.concat().contains(named), "{wrong}: {said:?}");
+        assert!(printed.concat().contains(named), "{wrong}: {printed:?}");
     }
 }

@@ -13,7 +13,7 @@ use rscaler_test_support::wait::until;
 use super::page::Page;
 use crate::tools::fabric_alone::text;
 
-const PATIENCE: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 const QUEUE: &str = "--queue-url https://sqs.eu-west-1.amazonaws.com/123456789012/orders";
 const DIMENSIONS: &str =
     "--dimensions LoadBalancer=app/shop/0123456789abcdef,TargetGroup=targetgroup/web/0123456789abcdef";
@@ -62,9 +62,9 @@ impl World {
 
     /// Waits until `scale explain` has these words.
     async fn until_explained(&self, cluster: &str, words: &str) {
-        until(words, PATIENCE, || async {
-            let said = self.plane.cli_ok(&["scale", "explain", cluster]);
-            if said.contains(words) { Ok(()) } else { Err(said) }
+        until(words, WAIT_TIMEOUT, || async {
+            let printed = self.plane.cli_ok(&["scale", "explain", cluster]);
+            if printed.contains(words) { Ok(()) } else { Err(printed) }
         })
         .await;
     }
@@ -113,11 +113,11 @@ async fn an_idle_balancer_reads_zero_a_wrong_one_fails_and_a_busy_one_adds_hosts
     let tried = || text(&world.plane.cli(&["counters", "try", "alb-shop"]));
     let pool = "---\n{kind: machine-profile, name: spare, pool: [10.0.0.21, 10.0.0.22]}\n";
     world.apply(&(recipe("alb-shop") + pool));
-    let said = tried();
-    assert!(said.contains("CloudWatch has no data"), "{said}");
+    let printed = tried();
+    assert!(printed.contains("CloudWatch has no data"), "{printed}");
     put("HealthyHostCount", 1, 2);
-    let said = tried();
-    assert!(said.contains("stdout: 0\n"), "{said}");
+    let printed = tried();
+    assert!(printed.contains("stdout: 0\n"), "{printed}");
 
     // The newest minute is incomplete.
     put("RequestCount", 1500, 2);

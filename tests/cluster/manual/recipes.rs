@@ -149,9 +149,10 @@ async fn each_recipe_is_one_short_document_and_does_what_the_page_says() {
         .contains("app, nginx")
     );
 
-    let said = run("jobs run rotate-key", true, "db add-key, web00 restart, web01 restart, db drop-old-keys");
+    let printed =
+        run("jobs run rotate-key", true, "db add-key, web00 restart, web01 restart, db drop-old-keys");
     let keys = ["db/opt/db/key", "web00/opt/app/key", "web01/opt/app/key"]
         .map(|path| fs::read_to_string(root.path().join(path)).unwrap());
     assert!(keys.iter().all(|key| key.len() == 65 && *key == keys[0]), "{keys:?}");
-    assert!(!said.contains(keys[0].trim()), "{said}");
+    assert!(!printed.contains(keys[0].trim()), "{printed}");
 }

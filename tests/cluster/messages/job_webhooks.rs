@@ -24,7 +24,7 @@ webhook: {secret: a-long-secret, match: {alert.labels.severity: page}, with: {ho
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs alertmanager, mail-server"]
-async fn each_alert_starts_one_run_however_often_alertmanager_tells_of_it() {
+async fn each_alert_starts_one_run_however_often_alertmanager_sends_it() {
     let plane = Plane::start(1).await;
     plane.apply(JOB);
     let url = format!("http://{}/api/v1/jobs/repair/webhook", plane.peers[0].api);
@@ -51,7 +51,7 @@ async fn each_alert_starts_one_run_however_often_alertmanager_tells_of_it() {
         })
         .await;
     };
-    let told = async || {
+    let notification_count = async || {
         let metrics = reqwest::get(format!("http://{address}/metrics")).await.unwrap().text().await.unwrap();
         let line = metrics
             .lines()
@@ -60,9 +60,9 @@ async fn each_alert_starts_one_run_however_often_alertmanager_tells_of_it() {
     };
     for (host, severity) in [("a; reboot", "page"), ("b", "info"), ("c", "page")] {
         fire(host, severity).await;
-        let enough = told().await + 4;
+        let enough = notification_count().await + 4;
         until("the group to be told again", STARTING, || async {
-            (told().await >= enough).then_some(()).ok_or(String::new())
+            (notification_count().await >= enough).then_some(()).ok_or(String::new())
         })
         .await;
     }

@@ -50,10 +50,10 @@ impl Receivers {
     }
 
     async fn wait_for(&self, count: usize, path: &str) -> Vec<Value> {
-        let look = || async {
+        let check_received = || async {
             Some(self.received(path)).filter(|all| all.len() >= count).ok_or_else(|| self.received(""))
         };
-        until(&format!("{count} messages at {path}"), STARTING, look).await
+        until(&format!("{count} messages at {path}"), STARTING, check_received).await
     }
 }
 
@@ -225,8 +225,8 @@ async fn a_message_is_tried_again_with_the_same_id_and_a_failure_says_why_withou
         ("plain", "STARTTLS"),
         ("login", "535"),
     ] {
-        let said = refusal(&plane, action);
-        assert!(said.contains(why), "{action}: {said}");
+        let printed = refusal(&plane, action);
+        assert!(printed.contains(why), "{action}: {printed}");
     }
     assert_eq!(receivers.received("mail").len(), 1);
     let open =

@@ -146,8 +146,8 @@ async fn sudo_gets_its_password_from_a_secret_and_nobody_else_does() {
         plane.cli_ok(&["tasks", "output", &task])
     };
     until("the command to run as root", TIMEOUT, || async {
-        let said = output(&plane);
-        if said.starts_with("0\n") { Ok(()) } else { Err(said) }
+        let printed = output(&plane);
+        if printed.starts_with("0\n") { Ok(()) } else { Err(printed) }
     })
     .await;
     assert_eq!(seen_in_processes(OWN_PASSWORD), Vec::<String>::new());
@@ -239,7 +239,7 @@ async fn an_encrypted_key_opens_with_its_passphrase_and_says_so_where_it_does_no
 #[ignore = "slow"]
 async fn host_keys_are_pinned_strict_or_accepted_once_and_a_changed_one_is_refused_and_reported() {
     let mut host = Host::start();
-    let stranger = Host::start();
+    let other_host = Host::start();
     let plane = Plane::start(1).await;
     let user = host.user();
     let pinned = |host: &Host| format!("host_key: {{pinned: \"{}\"}}", host.host_key(KeyKind::Ed25519));
@@ -250,7 +250,7 @@ async fn host_keys_are_pinned_strict_or_accepted_once_and_a_changed_one_is_refus
     ];
     for (name, policy) in [
         ("pinned", pinned(&host)),
-        ("other", pinned(&stranger)),
+        ("other", pinned(&other_host)),
         ("strict", "host_key: strict".to_string()),
         ("new", "host_key: accept-new".to_string()),
     ] {
@@ -262,7 +262,7 @@ async fn host_keys_are_pinned_strict_or_accepted_once_and_a_changed_one_is_refus
     plane.apply(
         &documents[..]
             .concat()
-            .replace(&node("strict", &host, "strict"), &node("strict", &stranger, "strict")),
+            .replace(&node("strict", &host, "strict"), &node("strict", &other_host, "strict")),
     );
 
     read_well(&plane, "pinned", "one").await;
@@ -273,20 +273,20 @@ async fn host_keys_are_pinned_strict_or_accepted_once_and_a_changed_one_is_refus
     assert!(rscaler_util::encodings::UnknownHostKey::read(&reason).is_some(), "{reason}");
 
     // A node can be tested before it is saved. The test records no host key.
-    let draft = |name: &str, profile: &str, port: u16| json!({"name": name, "cluster": "web", "hostname": stranger.address(), "port": port, "ssh_profile": profile});
-    for (profile, port, expected, says) in [
-        ("strict", stranger.port(), "+connect -host-key", "no host key is recorded"),
-        ("new", stranger.port(), "+connect +host-key +login +shell", "it runs scripts"),
-        ("strict", stranger.port(), "+connect -host-key", "no host key is recorded"),
-        ("nobody", stranger.port(), "+connect +host-key -login", "the login as nobody-here was refused"),
+    let draft = |name: &str, profile: &str, port: u16| json!({"name": name, "cluster": "web", "hostname": other_host.address(), "port": port, "ssh_profile": profile});
+    for (profile, port, expected, expected_text) in [
+        ("strict", other_host.port(), "+connect -host-key", "no host key is recorded"),
+        ("new", other_host.port(), "+connect +host-key +login +shell", "it runs scripts"),
+        ("strict", other_host.port(), "+connect -host-key", "no host key is recorded"),
+        ("nobody", other_host.port(), "+connect +host-key -login", "the login as nobody-here was refused"),
         ("new", 1, "-connect", "refused"),
     ] {
         let (steps, detail) = tried(&plane, "test-connection", draft("draft", profile, port)).await;
-        assert!(steps == expected && detail.contains(says), "{profile}: {steps}: {detail}");
+        assert!(steps == expected && detail.contains(expected_text), "{profile}: {steps}: {detail}");
     }
     let unfit = plane.post("nodes/test-connection", draft("draft", "missing", 22)).await.unwrap_err();
     assert!(unfit.0 == 422 && unfit.1["errors"][0]["pointer"] == "/ssh_profile", "{unfit:?}");
-    plane.cli_ok(&["host-keys", "set", "strict", &stranger.host_key(KeyKind::Ed25519)]);
+    plane.cli_ok(&["host-keys", "set", "strict", &other_host.host_key(KeyKind::Ed25519)]);
     read_well(&plane, "strict", "one").await;
     read_well(&plane, "new", "one").await;
     assert!(plane.cli_ok(&["host-keys", "show", "new"]).contains(&host.host_key(KeyKind::Ed25519)));

@@ -124,8 +124,8 @@ impl Peer {
         python.args(["-c", PYTHON_CLIENT]).arg(trusted).arg(&self.api);
         let accepts = |(name, mut command): (&'static str, Command)| {
             let output = command.stdin(Stdio::null()).output().unwrap();
-            let said = stderr(&output);
-            assert!(output.status.success() || said.contains("certificate"), "{name}: {said}");
+            let printed = stderr(&output);
+            assert!(output.status.success() || printed.contains("certificate"), "{name}: {printed}");
             output.status.success().then_some(name)
         };
         EVERY_CLIENT.into_iter().zip([ours, curl, openssl, python]).filter_map(accepts).collect()

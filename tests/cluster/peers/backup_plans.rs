@@ -12,11 +12,11 @@ use rscaler_test_support::plane::{Plane, free_address, http_client};
 use rscaler_test_support::tools::program;
 use rscaler_test_support::wait::{eventually, until};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Waits until the state of the first plan is as wanted.
 async fn plan(plane: &Plane, what: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
-    until(what, PATIENCE, || async {
+    until(what, WAIT_TIMEOUT, || async {
         let plan = plane.get("backups").await.map_err(|(_, body)| body)?["plans"][0].clone();
         if is_wanted(&plan) { Ok(plan) } else { Err(plan) }
     })
@@ -93,7 +93,7 @@ async fn one_peer_makes_each_backup_and_another_goes_on_if_it_dies() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs moto"]
-async fn backups_go_to_a_bucket_and_a_failure_is_told() {
+async fn backups_go_to_a_bucket_and_a_failure_is_reported() {
     let plane = Plane::start(1).await;
     let moto = Moto::start();
     // So that the backup has more than one part.
@@ -120,7 +120,7 @@ async fn backups_go_to_a_bucket_and_a_failure_is_told() {
     moto.s3("PUT", "/safe/rscaler/s3-notes").await;
     plane.apply(&document("1s").to_string());
     let first = backup_after(&plane, &Value::Null).await;
-    until("two later backups beside the notes", PATIENCE, || async {
+    until("two later backups beside the notes", WAIT_TIMEOUT, || async {
         let keys = values(std::str::from_utf8(&moto.s3("GET", "/safe?list-type=2").await).unwrap(), "Key");
         let is_pruned = keys.len() == 3 && !keys[0].ends_with(file_name(&first));
         if is_pruned && keys[2] == "rscaler/s3-notes" { Ok(()) } else { Err(keys) }
@@ -152,7 +152,7 @@ async fn a_backup_keeps_its_expiry_when_its_plan_is_made_anew() {
     backup_after(&plane, &Value::Null).await;
 
     let directory = plane.peers[0].data.join("backups");
-    eventually("the short-lived one to go", PATIENCE, || {
+    eventually("the short-lived one to go", WAIT_TIMEOUT, || {
         !files(&directory).contains(file_name(&short_lived))
     })
     .await;
@@ -179,7 +179,7 @@ async fn rclone_takes_backups_and_the_recovery_key_opens_them_there() {
     let mut rclone = std::process::Command::new(program("rclone"));
     rclone.args(["serve", "s3", "--auth-key", "ada,hunter2", "--addr", &address]).arg(plane.path("served"));
     let _server = Server(rclone.env("HOME", plane.path("")).stdin(Stdio::null()).spawn().unwrap());
-    eventually("rclone to listen", PATIENCE, || std::net::TcpStream::connect(&address).is_ok()).await;
+    eventually("rclone to listen", WAIT_TIMEOUT, || std::net::TcpStream::connect(&address).is_ok()).await;
     let key = plane.path("key");
     std::fs::write(&key, plane.cli_ok(&["recovery-key", "create"])).unwrap();
 
@@ -190,7 +190,7 @@ async fn rclone_takes_backups_and_the_recovery_key_opens_them_there() {
     });
     plane.apply(&document.to_string());
     let first = backup_after(&plane, &Value::Null).await;
-    until("one later backup alone", PATIENCE, || async {
+    until("one later backup alone", WAIT_TIMEOUT, || async {
         let names = files(&bucket.join("ours"));
         if names.len() == 1 && !names.contains(file_name(&first)) { Ok(()) } else { Err(names) }
     })
@@ -208,7 +208,7 @@ async fn rclone_takes_backups_and_the_recovery_key_opens_them_there() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs moto"]
-async fn doctor_tells_when_the_saved_keyring_no_longer_opens_backups() {
+async fn doctor_reports_when_the_saved_keyring_no_longer_opens_backups() {
     let plane = Plane::start(1).await;
     let saved = plane.path("saved");
     let save = || std::fs::copy(plane.peers[0].data.join("keyring"), &saved).unwrap();
@@ -255,7 +255,7 @@ async fn on_a_terminal_a_dash_is_the_name_of_a_file() {
     let mut terminal = std::process::Command::new("script");
     let output =
         terminal.args(["-qec", &line, "/dev/null"]).envs(env).current_dir(plane.path("")).output().unwrap();
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success() && said.contains("a file named `-`"), "{said}");
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && printed.contains("a file named `-`"), "{printed}");
     plane.cli_ok(&["backup", "--verify", plane.path("-").to_str().unwrap()]);
 }

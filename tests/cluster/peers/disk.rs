@@ -108,8 +108,8 @@ async fn a_peer_with_a_full_disk_loses_nothing_and_comes_back() {
     waits_for_space(&plane, full).await;
     through_other.goes_on(5).await;
     until("the status to say so", STARTING, || async {
-        let said = plane.cli_ok(&["status"]);
-        if said.contains("Peer p3 is not ready: disk: the disk is full") { Ok(()) } else { Err(said) }
+        let printed = plane.cli_ok(&["status"]);
+        if printed.contains("Peer p3 is not ready: disk: the disk is full") { Ok(()) } else { Err(printed) }
     })
     .await;
     let mut acknowledged = through_other.stop().await;
@@ -154,15 +154,15 @@ async fn a_peer_without_room_for_its_certificate_waits_instead_of_restarting() {
     // Away from loopback, the API needs a certificate.
     peer.api = peer.api.replace("127.0.0.1", NOT_LOOPBACK);
     peer.restart();
-    let says = async |text: &str| {
+    let wait_for_log = async |text: &str| {
         until(text, STARTING, || async {
             if peer.whole_log().contains(text) { Ok(()) } else { Err(peer.log()) }
         })
         .await;
     };
-    says("the disk is full: waiting for space").await;
+    wait_for_log("the disk is full: waiting for space").await;
     disk.empty();
-    says("clients trust the API with").await;
+    wait_for_log("clients trust the API with").await;
     assert!(!peer.whole_log().contains("restarting to wait"));
 }
 
@@ -222,8 +222,8 @@ async fn a_control_plane_without_room_says_so_and_when_to_ask_again() {
     .await;
     assert_eq!(refused.status(), 503);
     assert_eq!(refused.headers()["retry-after"], "1");
-    let said = refused.text().await.unwrap();
-    assert!(said.contains("nearly full") && said.contains("unavailable"), "{said}");
+    let printed = refused.text().await.unwrap();
+    assert!(printed.contains("nearly full") && printed.contains("unavailable"), "{printed}");
     plane.get("clusters").await.expect("reads go on");
 
     disk.empty();

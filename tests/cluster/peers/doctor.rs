@@ -75,8 +75,8 @@ async fn each_peer_examines_its_own_machine() {
     ]);
     assert_eq!(report.0, Some(0), "warnings are no failure: {report:?}");
     let strict = plane.cli(&["doctor", "--strict"]);
-    let said = String::from_utf8_lossy(&strict.stdout);
-    assert!(strict.status.code() == Some(1) && said.contains("p1, p2: Python 3"), "{said}");
+    let printed = String::from_utf8_lossy(&strict.stdout);
+    assert!(strict.status.code() == Some(1) && printed.contains("p1, p2: Python 3"), "{printed}");
 
     let viewer = plane.post("tokens", json!({"name": "viewer", "role": "viewer"})).await.unwrap();
     let mut as_viewer = plane.cli_command(&["doctor", "-o", "json"]);

@@ -115,7 +115,7 @@ async fn the_leaders_log_says_once_that_a_peer_is_gone_and_once_that_it_is_back(
         let log = plane.peers[leader].log();
         log.lines().filter(|line| !before.contains(line)).map(str::to_string).collect::<Vec<_>>()
     };
-    let says = async |plane: &Plane, what: &str| {
+    let wait_for_log = async |plane: &Plane, what: &str| {
         until(what, STARTING, || async {
             let news = news(plane);
             if news.iter().any(|line| line.contains(what)) { Ok(()) } else { Err(news) }
@@ -123,13 +123,13 @@ async fn the_leaders_log_says_once_that_a_peer_is_gone_and_once_that_it_is_back(
         .await;
     };
     plane.peers[gone].kill();
-    says(&plane, "a peer does not answer").await;
+    wait_for_log(&plane, "a peer does not answer").await;
     for number in 0..20 {
         plane.post("clusters", json!({"name": format!("c{number}")})).await.unwrap();
     }
     plane.peers[gone].restart();
     plane.ready(gone).await;
-    says(&plane, "a peer answers again").await;
+    wait_for_log(&plane, "a peer answers again").await;
     let news = news(&plane);
     let count = |what: &str| news.iter().filter(|line| line.contains(what)).count();
     assert_eq!((count(" WARN "), count(" ERROR "), count("a peer answers again")), (1, 0, 1), "{news:#?}");
@@ -144,9 +144,9 @@ async fn status_fails_and_says_why_while_no_majority_answers() {
     plane.peers[1].kill();
     let output = until("status to say that nothing can change", STARTING, || async {
         let output = plane.cli(&["status"]);
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
-        let is_told = said.contains("no leader: 1 of 3 voters answers; nothing can change");
-        if is_told { Ok(output) } else { Err(said) }
+        let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+        let is_explained = printed.contains("no leader: 1 of 3 voters answers; nothing can change");
+        if is_explained { Ok(output) } else { Err(printed) }
     })
     .await;
     assert_eq!(output.status.code(), Some(1));
@@ -241,8 +241,8 @@ async fn the_nodes_of_a_dead_peer_are_soon_collected_by_others() {
                 if times.iter().filter(|at| **at > killed).count() > 5 { Ok(times) } else { Err(times) }
             })
             .await;
-            let around: Vec<i64> = times.into_iter().filter(|at| *at > killed - 10_000).collect();
-            let gap = around.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap();
+            let recent_times: Vec<i64> = times.into_iter().filter(|at| *at > killed - 10_000).collect();
+            let gap = recent_times.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap();
             let what = if dies == leader { "leader" } else { "follower" };
             println!("{node} of the {what}: {gap} ms between samples around its death");
             // On an idle machine the gap is three seconds plus an interval.
@@ -304,7 +304,7 @@ async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on()
         })
         .await;
         until("the scripts to have begun", STARTING, || async {
-            let begun: Vec<_> = hosts.iter().map(|host| times_said(host, "begun")).collect();
+            let begun: Vec<_> = hosts.iter().map(|host| count_lines(host, "begun")).collect();
             if begun.iter().all(|times| *times > round) { Ok(()) } else { Err(begun) }
         })
         .await;
@@ -337,9 +337,9 @@ async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on()
         assert_eq!(last["attempt"], taken["attempt"], "it was taken over once: {last}");
         for host in &hosts {
             let ran = host.read("ran");
-            assert_eq!(times_said(host, "done"), round + 1, "each script ended well once: {ran:?}");
-            assert_eq!(times_said(host, "begun"), round + 1, "none began twice: {ran:?}");
-            assert_eq!(times_said(host, "overlap"), 0, "{ran:?}");
+            assert_eq!(count_lines(host, "done"), round + 1, "each script ended well once: {ran:?}");
+            assert_eq!(count_lines(host, "begun"), round + 1, "none began twice: {ran:?}");
+            assert_eq!(count_lines(host, "overlap"), 0, "{ran:?}");
         }
         let acknowledged = writer.stop().await;
         for place in 0..3 {
@@ -360,6 +360,6 @@ async fn tasks_of(plane: &Plane, asked: usize, run: u64) -> Result<Vec<Value>, V
 }
 
 /// How often the scripts of a host have written this line.
-fn times_said(host: &Host, what: &str) -> usize {
+fn count_lines(host: &Host, what: &str) -> usize {
     host.read("ran").unwrap_or_default().lines().filter(|line| *line == what).count()
 }

@@ -133,8 +133,8 @@ async fn a_peer_is_drained_before_it_is_removed() {
         host.write("go", "");
     }
     let removed = removing.wait_with_output().unwrap();
-    let told = String::from_utf8_lossy(&removed.stderr).into_owned();
-    assert!(removed.status.success() && told.contains("still runs 1 task"), "{told}");
+    let message = String::from_utf8_lossy(&removed.stderr).into_owned();
+    assert!(removed.status.success() && message.contains("still runs 1 task"), "{message}");
     let task = plane.ask(asked, Method::GET, &format!("tasks/{}", task["id"]), None).await.unwrap();
     assert_eq!((&task["state"], &task["attempt"]), (&json!("succeeded"), &json!(1)), "{task}");
     gone(&plane, asked, id).await;
@@ -152,7 +152,7 @@ async fn a_peer_is_drained_before_it_is_removed() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv"]
-async fn a_stopped_peer_hands_over_its_commands_and_tells_what_it_had_to_end() {
+async fn a_stopped_peer_hands_over_its_commands_and_reports_what_it_had_to_end() {
     // Even so short a time must be enough to end a Fabric script and report that.
     let (mut plane, hosts) = start(&[("RSCALER_SERVER_GRACE", "6s")]).await;
     let stops = plane.leader().await;

@@ -130,10 +130,10 @@ impl Machine {
 
     fn refused(&self, line: &str, input: &str, status: i32, why: &str) {
         let output = self.run(line, input);
-        let said = String::from_utf8_lossy(&output.stderr);
+        let printed = String::from_utf8_lossy(&output.stderr);
         assert!(
-            output.status.code() == Some(status) && said.contains(why),
-            "{line}: {}: {said}",
+            output.status.code() == Some(status) && printed.contains(why),
+            "{line}: {}: {printed}",
             output.status
         );
     }
@@ -214,8 +214,8 @@ fn the_set_up_needs_neither_the_address_for_clients_nor_their_authority() {
             fs::write(&pem, certificate.cert.pem() + &certificate.signing_key.serialize_pem()).unwrap();
             machine.add_settings(&format!("api_cert: {0}\napi_key: {0}\n", pem.display()));
         }
-        let said = machine.ok("init", "");
-        assert!(said.contains(&closed) && said.contains("with the password"), "{said}");
+        let printed = machine.ok("init", "");
+        assert!(printed.contains(&closed) && printed.contains("with the password"), "{printed}");
     }
 }
 
@@ -301,7 +301,7 @@ async fn notice(socket: &UnixDatagram, line: &str) -> String {
             let mut bytes = [0; 4096];
             let length = socket.recv(&mut bytes).await.unwrap();
             let text = String::from_utf8_lossy(&bytes[..length]).into_owned();
-            if text.lines().any(|said| said == line) {
+            if text.lines().any(|printed| printed == line) {
                 return text;
             }
         }
@@ -330,17 +330,17 @@ async fn a_peer_is_ready_for_systemd_even_without_a_quorum() {
 
 #[test]
 fn the_version_names_the_commit() {
-    let said = Command::new(binary()).arg("--version").output().unwrap().stdout;
-    let said = String::from_utf8(said).unwrap();
-    let commit = said.strip_prefix(concat!("rscaler ", env!("CARGO_PKG_VERSION"), " ("));
-    let commit = commit.and_then(|rest| rest.strip_suffix(")\n")).unwrap_or_else(|| panic!("{said}"));
+    let printed = Command::new(binary()).arg("--version").output().unwrap().stdout;
+    let printed = String::from_utf8(printed).unwrap();
+    let commit = printed.strip_prefix(concat!("rscaler ", env!("CARGO_PKG_VERSION"), " ("));
+    let commit = commit.and_then(|rest| rest.strip_suffix(")\n")).unwrap_or_else(|| panic!("{printed}"));
     let sources = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
     match option_env!("RSCALER_COMMIT") {
         Some(given) => assert_eq!(commit, given),
         // Later commits may have changed only other files, and may have replaced that one.
         None if sources.join(".git").exists() => {
             let hash = commit.trim_end_matches("-dirty");
-            assert!(hash.len() == 8 && hash.bytes().all(|byte| byte.is_ascii_hexdigit()), "{said}");
+            assert!(hash.len() == 8 && hash.bytes().all(|byte| byte.is_ascii_hexdigit()), "{printed}");
         }
         None => assert_eq!(commit, "unknown commit"),
     }

@@ -69,8 +69,8 @@ async fn keys_are_replaced_while_no_request_fails() {
     let dir = plane.path("restored");
     let [file, old, dir] = [&file, &old, &dir].map(|path| path.to_str().unwrap());
     let restored = plane.cli(&["restore", file, "--keyring", old, "--data-dir", dir]);
-    let said = String::from_utf8_lossy(&restored.stderr).into_owned();
-    assert!(!restored.status.success() && said.contains("the keyring lacks key 3"), "{said}");
+    let output = String::from_utf8_lossy(&restored.stderr).into_owned();
+    assert!(!restored.status.success() && output.contains("the keyring lacks key 3"), "{output}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -44,7 +44,7 @@ async fn wait_for_line(plane: &Plane, fields: Value) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_log_tells_the_story_of_a_host_across_a_failover() {
+async fn the_log_records_the_history_of_a_host_across_a_failover() {
     let host = Host::start();
     // The receiver is down: its port is bound, but does not listen.
     let receiver = tokio::net::TcpSocket::new_v4().unwrap();

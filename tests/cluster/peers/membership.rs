@@ -69,8 +69,11 @@ async fn the_token_on_the_first_peers_disk_goes_with_that_peer() {
     let first = plane.token.clone();
     let remove = ["peers", "remove", "p1", "--yes"];
     let refused = plane.cli(&remove);
-    let said = String::from_utf8_lossy(&refused.stderr).into_owned();
-    assert!(!refused.status.success() && said.contains("`rscaler token create NAME --role admin`"), "{said}");
+    let output = String::from_utf8_lossy(&refused.stderr).into_owned();
+    assert!(
+        !refused.status.success() && output.contains("`rscaler token create NAME --role admin`"),
+        "{output}"
+    );
     let peers = plane.get("peers").await.unwrap();
     assert_eq!(peers["items"][0]["draining"], false, "nothing was moved away from it: {peers}");
 
@@ -99,8 +102,8 @@ async fn a_survivor_begins_again_after_two_of_three_are_gone_for_good() {
     let seen = plane.cli_json(&["recover", "--data-dir", &survivor, "--dry-run"]);
     assert_eq!((&seen["name"], seen["peers"].as_array().unwrap().len()), (&json!("p3"), 3), "{seen}");
     let recovered = plane.cli(&["recover", "--data-dir", &survivor, "--yes"]);
-    let said = String::from_utf8_lossy(&recovered.stderr).into_owned();
-    assert!(recovered.status.success() && said.contains("is lost for good"), "{said}");
+    let output = String::from_utf8_lossy(&recovered.stderr).into_owned();
+    assert!(recovered.status.success() && output.contains("is lost for good"), "{output}");
 
     // All credentials are still valid: this token was created before.
     plane.peers[2].restart();

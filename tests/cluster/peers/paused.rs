@@ -10,7 +10,7 @@ use tokio::net::TcpListener;
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::wait::{eventually, until};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A port that counts connections, and closes them.
 struct Counted {
@@ -86,13 +86,13 @@ async fn a_paused_copy_contacts_nothing_until_it_is_resumed() {
         now.unwrap().parse::<jiff::Timestamp>().unwrap().as_second()
     };
     let enough = clock().await + 3;
-    until("time to pass", PATIENCE, || async { (clock().await > enough).then_some(()).ok_or(()) }).await;
+    until("time to pass", WAIT_TIMEOUT, || async { (clock().await > enough).then_some(()).ok_or(()) }).await;
     assert_eq!(all.each_ref().map(Counted::count), before);
     assert_eq!(copy.get("runs?state=running").await.unwrap()["items"], json!([]));
 
     copy.cli_ok(&["resume"]);
     copy.cli(&["ec2", "check", "aws"]);
     for (position, counted) in all.iter().enumerate() {
-        eventually(&format!("contact {position}"), PATIENCE, || counted.count() > before[position]).await;
+        eventually(&format!("contact {position}"), WAIT_TIMEOUT, || counted.count() > before[position]).await;
     }
 }

@@ -38,7 +38,7 @@ fn memory(pid: u32) -> u64 {
 }
 
 /// What a connection sends, depending on its number: nothing, the beginning of a handshake, garbage, or HTTP.
-fn said(number: usize) -> &'static [u8] {
+fn first_bytes(number: usize) -> &'static [u8] {
     match number % 4 {
         0 => b"",
         1 => b"\x16\x03\x01\x02",
@@ -50,13 +50,13 @@ fn said(number: usize) -> &'static [u8] {
 async fn connect(address: &str, number: usize) -> Option<TcpStream> {
     let connected = tokio::time::timeout(TIMEOUT, TcpStream::connect(address)).await.ok()?;
     let mut stream = connected.ok()?;
-    let _ = stream.write_all(said(number)).await;
+    let _ = stream.write_all(first_bytes(number)).await;
     Some(stream)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn ten_thousand_strangers_at_the_peer_port_keep_no_peer_out() {
+async fn ten_thousand_unknown_connections_at_the_peer_port_keep_no_peer_out() {
     let mut plane = Plane::start(3).await;
     let leader = plane.leader().await;
     let writer = Writer::start(&plane, leader);
@@ -67,12 +67,16 @@ async fn ten_thousand_strangers_at_the_peer_port_keep_no_peer_out() {
 
     let count = many_connections();
     let began = Instant::now();
-    let mut strangers = Vec::new();
+    let mut idle_connections = Vec::new();
     for number in 0..count {
-        strangers.extend(connect(&address, number).await);
+        idle_connections.extend(connect(&address, number).await);
     }
-    println!("{} connections in {:?}", strangers.len(), began.elapsed());
-    assert!(strangers.len() >= count * 9 / 10, "{} of {count} were accepted by the system", strangers.len());
+    println!("{} connections in {:?}", idle_connections.len(), began.elapsed());
+    assert!(
+        idle_connections.len() >= count * 9 / 10,
+        "{} of {count} were accepted by the system",
+        idle_connections.len()
+    );
     writer.goes_on(20).await;
     let grown = memory(pid).saturating_sub(before);
     println!("the peer grew by {grown} KiB");
@@ -87,9 +91,9 @@ async fn ten_thousand_strangers_at_the_peer_port_keep_no_peer_out() {
     assert_eq!(plane.leader().await, leader, "nobody had to be elected");
 
     // Connections that send nothing are closed after a short time.
-    for mut stranger in strangers.drain(..).rev().take(100) {
+    for mut outsider in idle_connections.drain(..).rev().take(100) {
         let mut rest = Vec::new();
-        let ended = tokio::time::timeout(TIMEOUT, stranger.read_to_end(&mut rest)).await;
+        let ended = tokio::time::timeout(TIMEOUT, outsider.read_to_end(&mut rest)).await;
         assert!(ended.is_ok(), "it is closed");
     }
     writer.goes_on(20).await;
@@ -98,7 +102,7 @@ async fn ten_thousand_strangers_at_the_peer_port_keep_no_peer_out() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_stranger_who_speaks_one_byte_at_a_time_is_closed() {
+async fn an_unknown_connection_that_sends_one_byte_at_a_time_is_closed() {
     let plane = Plane::start(1).await;
     let mut slow = TcpStream::connect(plane.peers[0].peer_addr.as_str()).await.unwrap();
     let began = Instant::now();

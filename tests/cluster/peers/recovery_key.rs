@@ -19,12 +19,12 @@ fn typed(plane: &Plane, arguments: &[&str], input: &str) -> Output {
 }
 
 #[track_caller]
-fn assert_says(output: &Output, status: i32, words: &str) {
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(status) && said.contains(words), "{}: {said}", output.status);
+fn assert_exit(output: &Output, status: i32, words: &str) {
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(status) && printed.contains(words), "{}: {printed}", output.status);
     assert!(
-        !said.contains("AGE-SECRET-KEY-1") || said.contains("`AGE-SECRET-KEY-1`"),
-        "it shows the key: {said}"
+        !printed.contains("AGE-SECRET-KEY-1") || printed.contains("`AGE-SECRET-KEY-1`"),
+        "it shows the key: {printed}"
     );
 }
 
@@ -55,7 +55,7 @@ async fn the_key_opens_backups_after_the_keyring_was_replaced_and_after_a_restor
     backup_after(&plane, &before).await;
     let found = findings(&plane);
     assert!(found.contains(UNCONFIRMED) && !found.contains("ok: "), "{found}");
-    assert_says(
+    assert_exit(
         &typed(&plane, &["recovery-key", "confirm"], &format!("\r\n {} \r\n", key.trim())),
         0,
         "opens new backups",
@@ -82,27 +82,27 @@ async fn the_key_opens_backups_after_the_keyring_was_replaced_and_after_a_restor
         "--api",
         &peer.api,
     ];
-    assert_says(&typed(&plane, &restore, &key), 0, "restored as peer");
+    assert_exit(&typed(&plane, &restore, &key), 0, "restored as peer");
     plane.peers[0].restart();
     plane.ready(0).await;
     plane.get("secrets/key").await.unwrap();
     let newest = backup_after(&plane, &Value::Null).await;
     eventually("the key to count as confirmed", STARTING, || findings(&plane).starts_with("ok: ")).await;
     let verify = ["backup", "--verify", newest["location"].as_str().unwrap(), "--recovery-key", "-"];
-    assert_says(&typed(&plane, &verify, &key), 0, "the recovery key opens it");
+    assert_exit(&typed(&plane, &verify, &key), 0, "the recovery key opens it");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_key_that_does_not_open_a_backup_is_told_why() {
+async fn a_key_that_does_not_open_a_backup_is_refused_with_the_reason() {
     let plane = Plane::start(1).await;
     let without_key = backup(&plane, "without-key");
     let old = plane.cli_ok(&["recovery-key", "create"]);
     let confirm = |key: &str| typed(&plane, &["recovery-key", "confirm"], key);
-    assert_says(&confirm(&format!("Recovery key  {old}for production")), 0, "opens new backups");
+    assert_exit(&confirm(&format!("Recovery key  {old}for production")), 0, "opens new backups");
     assert!(findings(&plane).contains("does not open the newest backup"));
     let for_old = backup(&plane, "for-old");
-    assert_says(&plane.cli(&["recovery-key", "create"]), 1, "--replace");
+    assert_exit(&plane.cli(&["recovery-key", "create"]), 1, "--replace");
     let new = plane.cli_ok(&["recovery-key", "create", "--replace"]);
     until("the new key to be unconfirmed", STARTING, || async {
         let status = plane.get("backups").await.unwrap();
@@ -113,22 +113,22 @@ async fn a_key_that_does_not_open_a_backup_is_told_why() {
         }
     })
     .await;
-    assert_says(&confirm(&old), 1, "another recovery key");
-    assert_says(&confirm(&new[..60]), 1, "mistyped or incomplete");
+    assert_exit(&confirm(&old), 1, "another recovery key");
+    assert_exit(&confirm(&new[..60]), 1, "mistyped or incomplete");
 
     let verify =
         |file: &str, key: &str| typed(&plane, &["backup", "--verify", file, "--recovery-key", "-"], key);
-    assert_says(&verify(&for_old, &old), 0, "the recovery key opens it");
-    assert_says(&verify(&for_old, &new), 1, "encrypted for another key");
-    assert_says(&verify(&without_key, &old), 1, "made without a recovery key");
-    assert_says(&verify("-", &old), 2, "the backup or the key");
-    assert_says(
+    assert_exit(&verify(&for_old, &old), 0, "the recovery key opens it");
+    assert_exit(&verify(&for_old, &new), 1, "encrypted for another key");
+    assert_exit(&verify(&without_key, &old), 1, "made without a recovery key");
+    assert_exit(&verify("-", &old), 2, "the backup or the key");
+    assert_exit(
         &plane.cli(&["backup", "--verify", &for_old, "--recovery-key", old.trim()]),
         2,
         "name a file",
     );
     let keyring = plane.peers[0].data.join("keyring");
-    assert_says(
+    assert_exit(
         &plane.cli(&["backup", "--verify", &for_old, "--keyring", keyring.to_str().unwrap()]),
         0,
         "the keyring opens it",

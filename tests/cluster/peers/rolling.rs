@@ -124,11 +124,11 @@ fn watches(load: Load) -> JoinHandle<(BTreeSet<String>, bool)> {
             };
             match next.expect("it has no end").unwrap_or_else(|error| panic!("watching: {error:?}")) {
                 WatchEvent::Reset(index) => (reset, last) = (true, index),
-                WatchEvent::Changes(told) => {
-                    assert!(told.index > last, "{} after {last}", told.index);
-                    last = told.index;
+                WatchEvent::Changes(update) => {
+                    assert!(update.index > last, "{} after {last}", update.index);
+                    last = update.index;
                     seen.extend(
-                        told.changes.into_iter().filter_map(|change| change.name).map(|n| n.to_string()),
+                        update.changes.into_iter().filter_map(|change| change.name).map(|n| n.to_string()),
                     );
                 }
             }

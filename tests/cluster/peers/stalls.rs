@@ -95,8 +95,12 @@ async fn tools_go_on_after_their_peer_stood_still_for_half_a_minute() {
 
     for run in &runs {
         let task = ended(&plane, run).await;
-        let said = output(&plane, &task);
-        assert_eq!((&task["state"], &task["attempt"]), (&json!("succeeded"), &json!(1)), "{task} {said}");
+        let printed_text = output(&plane, &task);
+        assert_eq!(
+            (&task["state"], &task["attempt"]),
+            (&json!("succeeded"), &json!(1)),
+            "{task} {printed_text}"
+        );
     }
     assert_eq!(ran(host), ["ansible", "ansible-2", "fabric", "fabric-2", "puppet"]);
 }
@@ -141,10 +145,10 @@ async fn a_command_outlasts_a_stall_of_all_peers_and_then_the_death_of_its_own()
     .await;
     host.write("go", "");
     let task = ended(&plane, &run).await;
-    let said = output(&plane, &task);
-    assert_eq!((&task["state"], &task["exit_code"]), (&json!("failed"), &json!(3)), "{task} {said}");
+    let printed_text = output(&plane, &task);
+    assert_eq!((&task["state"], &task["exit_code"]), (&json!("failed"), &json!(3)), "{task} {printed_text}");
     assert!(task["history"][0]["reason"].as_str().unwrap().contains("its process has ended"), "{task}");
-    let printed: Vec<&str> = said.lines().filter(|line| !line.starts_with("[rscaler:")).collect();
+    let printed: Vec<&str> = printed_text.lines().filter(|line| !line.starts_with("[rscaler:")).collect();
     assert_eq!(printed, ["before", "after"]);
     assert_eq!(ran(host), ["command"]);
 }

@@ -160,10 +160,12 @@ async fn sighup_reads_the_log_filter_again_and_a_mistake_changes_nothing() {
     plane.peers[0].kill();
     plane.peers[0].spawn(&["--config", file.to_str().unwrap()]);
     plane.ready(0).await;
-    for (text, said) in [("log: warning", "`warning` is not a log level"), ("log: info", "were read again")] {
+    for (text, expected) in
+        [("log: warning", "`warning` is not a log level"), ("log: info", "were read again")]
+    {
         std::fs::write(&file, text).unwrap();
         plane.peers[0].signal(Signal::HUP);
-        eventually(said, STARTING, || plane.peers[0].log().contains(said)).await;
+        eventually(expected, STARTING, || plane.peers[0].log().contains(expected)).await;
     }
     plane.apply("{kind: cluster, name: web}");
 }

@@ -8,7 +8,7 @@ use rscaler_test_support::hosts::{Host, counter, node, profile, secret};
 use rscaler_test_support::plane::Plane;
 
 /// The exit status, and standard output with single spaces followed by standard error.
-fn said(output: Output) -> (i32, String) {
+fn status_and_text(output: Output) -> (i32, String) {
     let out = String::from_utf8_lossy(&output.stdout);
     let lines: Vec<_> =
         out.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
@@ -16,7 +16,7 @@ fn said(output: Output) -> (i32, String) {
 }
 
 fn check(plane: &Plane, arguments: &[&str], status: i32, parts: &[&str]) {
-    let (code, text) = said(plane.cli(arguments));
+    let (code, text) = status_and_text(plane.cli(arguments));
     assert!(code == status && parts.iter().all(|part| text.contains(part)), "{arguments:?}: {code}\n{text}");
 }
 

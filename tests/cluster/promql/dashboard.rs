@@ -22,7 +22,7 @@ const GAP: std::ops::Range<i64> = 100..128;
 const DOWN: std::ops::Range<i64> = 170..178;
 
 /// A peer and Prometheus that have the same samples of two hosts.
-struct Both {
+struct ComparedServers {
     _plane: Plane,
     ours: Api,
     theirs: Server,
@@ -40,8 +40,8 @@ struct Compared {
     nans: usize,
 }
 
-impl Both {
-    async fn with(metrics: &BTreeSet<String>) -> Option<Both> {
+impl ComparedServers {
+    async fn with(metrics: &BTreeSet<String>) -> Option<ComparedServers> {
         let (theirs, plane) = tokio::join!(Server::prometheus(), Plane::start(1));
         let Some(theirs) = theirs else {
             eprintln!("skipped: prometheus is not installed");
@@ -61,7 +61,7 @@ impl Both {
                 tokio::join!(ours.write(&bodies), theirs.api.write(&bodies));
             }
         }
-        Some(Both { _plane: plane, ours, theirs, start, differences: Vec::new() })
+        Some(ComparedServers { _plane: plane, ours, theirs, start, differences: Vec::new() })
     }
 
     /// Asks each query over the whole hour, at its end, and just after one of the incidents in turn.
@@ -195,7 +195,7 @@ async fn node_exporter_full_shows_what_it_shows_with_prometheus() {
         Ok(dashboard) => dashboard,
         Err(why) => return eprintln!("skipped: {why}"),
     };
-    let Some(mut both) = Both::with(&dashboard.metrics()).await else { return };
+    let Some(mut both) = ComparedServers::with(&dashboard.metrics()).await else { return };
     let mut variables = Vec::new();
     for (selector, label) in dashboard.variables(0) {
         variables.push(both.compare_variable(&selector, &label).await.join(" "));
@@ -225,7 +225,7 @@ async fn queries_about_hosts_answer_as_in_prometheus() {
         "count(node_load1) + scalar(sum(resets(node_forks_total[10m])))",
     ]
     .map(String::from);
-    let Some(mut both) = Both::with(&metrics_in(&queries)).await else { return };
+    let Some(mut both) = ComparedServers::with(&metrics_in(&queries)).await else { return };
     assert_eq!(both.compare_variable("node_uname_info", "nodename").await, ["h0000", "h0001"]);
     assert_eq!(both.compare_variable(r#"{mode="idle",instance=~"h0001.*"}"#, "cpu").await, ["0", "1"]);
 

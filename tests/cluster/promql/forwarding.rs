@@ -83,11 +83,11 @@ async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
     victoria.stop().await;
     let stopped = now();
     until("the doctor's finding", LIMIT, || async {
-        let said = String::from_utf8(plane.cli(&["doctor"]).stdout).unwrap();
-        if said.lines().any(|line| line.starts_with("FAILED") && line.contains("victoria: ")) {
+        let output = String::from_utf8(plane.cli(&["doctor"]).stdout).unwrap();
+        if output.lines().any(|line| line.starts_with("FAILED") && line.contains("victoria: ")) {
             Ok(())
         } else {
-            Err(said)
+            Err(output)
         }
     })
     .await;

@@ -358,8 +358,8 @@ async fn the_first_backup_needs_its_own_keyring_and_all_its_bytes() {
         restore.arg("restore").arg(plane.path("backup")).arg("--data-dir").arg(plane.path("restored"));
         let refused =
             restore.args(["--peer", "127.0.0.1:0", "--keyring"]).arg(keys.peers[0].data.join("keyring"));
-        let said = String::from_utf8(refused.output().unwrap().stderr).unwrap();
-        assert!(said.contains(wanted), "{said}");
+        let printed = String::from_utf8(refused.output().unwrap().stderr).unwrap();
+        assert!(printed.contains(wanted), "{printed}");
     }
 }
 

@@ -20,9 +20,9 @@ async fn one_command_launches_a_machine_and_says_how_to_end_the_wait_for_its_key
     world.plane.cli_ok(&Vec::from_iter(command.split(' ').skip(1)));
     let rest = tokio::task::block_in_place(|| Vec::from_iter(lines));
     let ended = launch.wait_with_output().unwrap();
-    let said = String::from_utf8_lossy(&ended.stderr);
-    assert!(ended.status.success(), "{rest:?}\n{said}");
-    assert!(said.ends_with("host `web-1` is now in cluster `web`\n"), "{said}");
+    let output = String::from_utf8_lossy(&ended.stderr);
+    assert!(ended.status.success(), "{rest:?}\n{output}");
+    assert!(output.ends_with("host `web-1` is now in cluster `web`\n"), "{output}");
     assert_eq!(world.plane.cli_ok(&["run", "--host", "web-1", "--", "echo here"]), "here\n");
     let (running, balanced) = world.instances().await;
     assert_eq!((running.len(), &balanced), (1, &running));

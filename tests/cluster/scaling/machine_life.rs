@@ -106,10 +106,10 @@ async fn machines_are_spread_over_zones_say_what_they_wait_for_and_are_drained_t
     eprintln!("EC2 takes the first instance back, and the second one boots twice");
     let first = waiting(&plane, "refuses connections").await;
     assert_eq!((first["details"].as_str(), cloud.launched()), (Some("t3.large, eu-west-1a"), 2));
-    let said = plane.cli_ok(&["scale", "explain", "web"]);
+    let output = plane.cli_ok(&["scale", "explain", "web"]);
     assert!(
-        said.contains("web-1 waits (for ") && said.contains(&format!("port {} of 127.0.8.", host.port())),
-        "{said}"
+        output.contains("web-1 waits (for ") && output.contains(&format!("port {} of 127.0.8.", host.port())),
+        "{output}"
     );
     let network = boot(&host).await;
     waiting(&plane, "cloud-init has not finished").await;
@@ -163,8 +163,8 @@ async fn machines_are_spread_over_zones_say_what_they_wait_for_and_are_drained_t
     cloud.set(Faults { dead_zone: Some("eu-west-1a"), ..Faults::default() });
     plane.cli_ok(&["scale", "web", "4"]);
     assert_eq!(settled(&plane, 4).await, [1, 3]);
-    let said = plane.cli_ok(&["scale", "explain", "web"]);
-    assert!(said.contains(&format!("New machines avoid {}", subnets[0])), "{said}");
+    let output = plane.cli_ok(&["scale", "explain", "web"]);
+    assert!(output.contains(&format!("New machines avoid {}", subnets[0])), "{output}");
     let lost = scaling(&plane).await;
     let lost =
         machines(&lost).find(|machine| machine["details"].as_str().unwrap().contains("eu-west-1a")).unwrap();

@@ -210,12 +210,15 @@ def deploy():
     let (running, balanced) = world.instances().await;
     assert_eq!((running.len(), &balanced), (1, &running), "{shrunk:#}");
     assert_eq!(std::fs::read_dir(world.host.dir().join("up")).unwrap().count(), 1, "the others were closed");
-    let said = world.plane.cli_ok(&["scale", "explain", "web"]);
-    assert!(said.contains("fewer were enough for 8 s") && said.contains("avg of load near 2"), "{said}");
+    let output = world.plane.cli_ok(&["scale", "explain", "web"]);
+    assert!(
+        output.contains("fewer were enough for 8 s") && output.contains("avg of load near 2"),
+        "{output}"
+    );
     let tested = world.plane.cli_ok(&["scale", "test", "web", "--since", "1h"]);
     let real = tested.lines().find(|line| line.starts_with("as it was")).unwrap_or_default();
     assert!(real.contains(['▆', '█']) && tested.contains("with the policy"), "{tested}");
-    println!("{said}\n{tested}");
+    println!("{output}\n{tested}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -254,8 +257,8 @@ async fn a_machine_whose_cloud_init_fails_is_not_set_up_and_is_deleted() {
     let program = world.host.dir().join("bin/cloud-init");
     std::fs::write(&program, "#!/bin/sh\nsleep 1\necho 'status: error in scripts-user'\nexit 1\n").unwrap();
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
-    let said = world.fail_to_deploy("deploy").await;
-    assert!(said.contains("error in scripts-user"), "{said}");
+    let output = world.fail_to_deploy("deploy").await;
+    assert!(output.contains("error in scripts-user"), "{output}");
 }
 
 /// Kills the peer that works on a machine, and starts it again. Returns false if no peer does.
@@ -375,8 +378,8 @@ async fn each_decision_leads_to_one_instance_if_peers_die_between_stages_and_the
     let old = world.expected().await;
     let follower = (world.plane.leader().await + 1) % 3;
     let api = format!("http://{}", world.plane.peers[follower].api);
-    let said = world.plane.cli_ok(&["--api", &api, "scale", "replace", "web", "--batch", "3"]);
-    assert!(said.contains("3 left to replace"), "{said}");
+    let output = world.plane.cli_ok(&["--api", &api, "scale", "replace", "web", "--batch", "3"]);
+    assert!(output.contains("3 left to replace"), "{output}");
     world.plane.get("peers?consistency=linearizable").await.unwrap();
     assert!(
         world
@@ -404,8 +407,8 @@ async fn a_lost_instance_is_replaced_and_a_failed_one_leaves_nothing() {
     world
         .cloud
         .set(Faults { forbidden: ["RegisterTargets", "DeregisterTargets"].into(), ..Faults::default() });
-    let said = world.fail_to_deploy("deploy").await;
-    assert!(said.contains("not authorized to perform: RegisterTargets"), "{said}");
+    let output = world.fail_to_deploy("deploy").await;
+    assert!(output.contains("not authorized to perform: RegisterTargets"), "{output}");
     world.cloud.set(Faults::default());
 
     eprintln!("a machine whose step fails, and one that never comes up");
@@ -415,9 +418,9 @@ async fn a_lost_instance_is_replaced_and_a_failed_one_leaves_nothing() {
         let action = json!({"kind": "action", "name": "bad", "type": "deploy-node", "ec2_profile": "web", "timeout": "20s",
                             "ssh_profile": ssh_profile, "steps": [{"action": "fails"}]});
         world.plane.apply(&action.to_string());
-        let said = world.fail_to_deploy("bad").await;
-        assert!(said.contains(expected), "{said}");
-        assert_eq!(said.contains("could not log in yet"), ssh_profile == "closed", "{said}");
+        let output = world.fail_to_deploy("bad").await;
+        assert!(output.contains(expected), "{output}");
+        assert_eq!(output.contains("could not log in yet"), ssh_profile == "closed", "{output}");
     }
 
     eprintln!("an instance is taken away, as spot instances are");

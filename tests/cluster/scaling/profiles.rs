@@ -91,8 +91,8 @@ async fn a_pool_follows_a_queue_and_its_hosts_get_the_release_and_reach_the_bala
              "steps": [{"action": "install", "target": "cluster"}]},
         ]),
     );
-    let (works, said) = check(&plane);
-    assert!(works && host.read("stopped").as_deref() == Some("127.0.9.1\n"), "{said}");
+    let (works, printed) = check(&plane);
+    assert!(works && host.read("stopped").as_deref() == Some("127.0.9.1\n"), "{printed}");
     plane.cli_ok(&["jobs", "run", "release", "--with", "version=2"]);
 
     let mut fields = policy(20);
@@ -118,7 +118,7 @@ async fn a_pool_follows_a_queue_and_its_hosts_get_the_release_and_reach_the_bala
 
 #[tokio::test]
 #[ignore = "slow, needs moto, venv, puppet, clients"]
-async fn the_command_line_tells_a_host_in_service_from_one_that_is_being_set_up() {
+async fn the_command_line_distinguishes_a_host_in_service_from_one_that_is_being_set_up() {
     let (plane, _host) = start(1).await;
     let script = r#"cd "$RSCALER_DIR"; until test -s status; do sleep 0.2; done; exit "$(cat status)""#;
     apply(
@@ -168,8 +168,8 @@ async fn a_script_on_a_peer_gets_its_secret_and_its_failure_does_not_show_that()
     plane.apply(&secret("cloud", "it's hunter2"));
     for (list, expected) in [("true", "print `[]`"), ("echo '[]'", "exit code 3: bash refuses ***")] {
         apply(&plane, json!([profile(list)]));
-        let (works, said) = check(&plane);
-        assert!(!works && said.contains(expected) && !said.contains("hunter2"), "{said}");
+        let (works, printed) = check(&plane);
+        assert!(!works && printed.contains(expected) && !printed.contains("hunter2"), "{printed}");
     }
 }
 

@@ -22,7 +22,7 @@ fn machines(host: &Host) -> Vec<usize> {
 }
 
 /// Whether a command has succeeded, and all that it has printed.
-fn said(plane: &Plane, line: &str) -> (bool, String) {
+fn run_cli(plane: &Plane, line: &str) -> (bool, String) {
     let output = plane.cli(&line.split(' ').collect::<Vec<_>>());
     (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
@@ -54,27 +54,27 @@ async fn a_release_outlasts_an_undo_and_machines_are_reclaimed_after_a_restore()
     original.peers[0].kill();
 
     let plane = Plane::restore_with(&original, &file, &["--paused"]).await;
-    assert!(said(&plane, "scale explain web").1.contains("sends no list"));
+    assert!(run_cli(&plane, "scale explain web").1.contains("sends no list"));
     for (line, works) in
         [("resume", true), ("scale replace web", false), ("scale replace web --host web-1", false)]
     {
-        let (has_worked, text) = said(&plane, line);
+        let (has_worked, text) = run_cli(&plane, line);
         assert!(has_worked == works && text.contains("rscaler machines reclaim"), "{line}: {text}");
     }
-    let (_, doctor) = said(&plane, "doctor");
+    let (_, doctor) = run_cli(&plane, "doctor");
     assert!(doctor.contains("cluster `web` neither removes nor replaces web-1"), "{doctor}");
     plane.cli_ok(&["scale", "web", "3"]);
     settled(&plane, &["web-3"]).await;
     assert_eq!(host.read("web-3").as_deref(), Some("2\n"), "a new host gets the release");
     assert_eq!(machines(&host), [1, 2], "the restored control plane is another owner");
 
-    assert!(!said(&plane, "machines reclaim").0, "it needs a confirmation");
-    let (has_worked, text) = said(&plane, "machines reclaim --yes");
+    assert!(!run_cli(&plane, "machines reclaim").0, "it needs a confirmation");
+    let (has_worked, text) = run_cli(&plane, "machines reclaim --yes");
     assert!(
         has_worked && text.contains("web-1") && text.contains("launched since the backup: web-2"),
         "{text}"
     );
-    assert!(!said(&plane, "doctor").1.contains("reclaim"));
+    assert!(!run_cli(&plane, "doctor").1.contains("reclaim"));
     plane.cli_ok(&["scale", "replace", "web", "--batch", "3"]);
     settled(&plane, &["web-4", "web-5", "web-6"]).await;
     assert_eq!(host.read("web-2").as_deref(), Some("3\n"), "it has kept its later release");

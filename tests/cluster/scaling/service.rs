@@ -22,10 +22,10 @@ fn counter() -> Value {
            "script": r#"set -- $SSH_CONNECTION; cat "$RSCALER_DIR/app-${3##*.}""#})
 }
 
-async fn says(plane: &Plane, command: &[&str], words: &str) {
+async fn wait_for_output(plane: &Plane, command: &[&str], words: &str) {
     until(words, TIMEOUT, || async {
-        let said = plane.cli_ok(command);
-        if said.contains(words) { Ok(()) } else { Err(said) }
+        let output = plane.cli_ok(command);
+        if output.contains(words) { Ok(()) } else { Err(output) }
     })
     .await;
 }
@@ -53,7 +53,8 @@ async fn a_host_that_a_person_has_added_leaves_the_balancer_and_returns_with_the
     host.write("app-2", "app_up 0\n");
     file_has(&host, "members", "h1\n").await;
     std::fs::remove_file(host.dir().join("app-2")).unwrap();
-    says(&plane, &["scale", "explain", "web"], "Only a healthy reading brings host `h2` back").await;
+    wait_for_output(&plane, &["scale", "explain", "web"], "Only a healthy reading brings host `h2` back")
+        .await;
     host.write("app-2", "app_up 1\n");
     file_has(&host, "members", "h1\th2\n").await;
 
@@ -88,7 +89,7 @@ async fn a_host_that_a_person_has_added_leaves_the_balancer_and_returns_with_the
 
 #[tokio::test]
 #[ignore = "slow, needs moto, venv, puppet, clients"]
-async fn a_pool_with_recorded_keys_shrinks_on_evidence_and_an_old_export_brings_no_host_back() {
+async fn a_pool_with_recorded_keys_shrinks_on_measurements_and_an_old_export_brings_no_host_back() {
     let (plane, host) = start(1).await;
     let login = format!("port: {}\nkey: {{secret: key}}\nhost_key: strict", host.port());
     plane.apply(&profile("strict", &host.user(), &login));
@@ -111,13 +112,13 @@ async fn a_pool_with_recorded_keys_shrinks_on_evidence_and_an_old_export_brings_
     );
     plane.cli_ok(&["scale", "web", "2"]);
     settled(&plane, &["web-1", "web-2"]).await;
-    says(&plane, &["query", "sum(jobs) * 1000"], "2000").await;
+    wait_for_output(&plane, &["query", "sum(jobs) * 1000"], "2000").await;
     let export = plane.cli_ok(&["get", "hosts", "-o", "yaml"]);
     std::fs::write(plane.path("export.yaml"), plane.cli_ok(&["get", "host", "web-1", "-o", "yaml"])).unwrap();
 
     std::fs::remove_file(host.dir().join("app-1")).unwrap();
     plane.cli_ok(&["scale", "web", "0"]);
-    says(&plane, &["scale", "explain", "web"], "no sample shows that it is idle").await;
+    wait_for_output(&plane, &["scale", "explain", "web"], "no sample shows that it is idle").await;
     assert_eq!(plane.get("clusters/web/scaling").await.unwrap()["actual"], 2);
     ["app-1", "app-2"].into_iter().for_each(|file| host.write(file, "jobs 0\n"));
     settled(&plane, &[]).await;

@@ -11,8 +11,8 @@ use rscaler_test_support::plane::Plane;
 
 pub(crate) fn succeed(command: &mut Command) {
     let ended = command.stdin(Stdio::null()).output().unwrap();
-    let said = [&ended.stdout, &ended.stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
-    assert!(ended.status.success(), "{command:?}: {said}");
+    let printed = [&ended.stdout, &ended.stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
+    assert!(ended.status.success(), "{command:?}: {printed}");
 }
 
 /// A copy of a directory of the fixtures.

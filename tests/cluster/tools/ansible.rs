@@ -234,9 +234,9 @@ async fn a_host_that_a_playbook_goes_on_without_has_not_got_the_release() {
     plane.apply(&nodes(&hosts));
     let dead = "cluster: web, hostname: 127.0.0.1, port: 1, ssh_profile: ops";
     plane.apply(&format!("{{kind: node, name: dead, {dead}}}\n---\n{{kind: node, name: gone, {dead}}}"));
-    let stranger = Host::start();
-    let address = stranger.address();
-    let port = stranger.port();
+    let other_host = Host::start();
+    let address = other_host.address();
+    let port = other_host.port();
     plane.apply(&format!(
         "{{kind: ssh-profile, name: unknown, user: nobody-of-that-name, key: {{secret: key}}, host_key: accept-new}}\n---\n\
          {{kind: node, name: refusing, cluster: web, hostname: {address}, port: {port}, ssh_profile: unknown}}"

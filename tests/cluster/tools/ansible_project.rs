@@ -15,7 +15,7 @@ use rscaler_test_support::plane::Plane;
 use rscaler_test_support::sshd::Setup;
 
 /// Runs the command line, and returns whether it succeeded and all that it printed.
-pub(crate) fn said(plane: &Plane, arguments: &[&str]) -> (bool, String) {
+pub(crate) fn run_cli(plane: &Plane, arguments: &[&str]) -> (bool, String) {
     let ended = plane.cli(arguments);
     (ended.status.success(), String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned())
 }
@@ -56,7 +56,7 @@ async fn a_project_does_what_it_does_alone() {
     ]);
     plane.post("apply", documents).await.unwrap();
 
-    let (is_ok, output) = said(&plane, &["run", "--node", "web00,web01", "--action", "site"]);
+    let (is_ok, output) = run_cli(&plane, &["run", "--node", "web00,web01", "--action", "site"]);
     assert!(is_ok && output.contains("installing requirements.yml"), "{output}");
     assert!(!output.contains("-: ") && !output.contains("WARNING"), "{output}");
     let ours = hosts.each_ref().map(take_arrived);
@@ -74,7 +74,7 @@ async fn a_project_does_what_it_does_alone() {
     succeed(alone.env("ANSIBLE_SSH_ARGS", &options).env("SSH_OPTIONS", &options));
     assert_eq!(ours, hosts.each_ref().map(take_arrived));
 
-    let (is_ok, output) = said(&plane, &["run", "--cluster", "web", "--action", "sync"]);
+    let (is_ok, output) = run_cli(&plane, &["run", "--cluster", "web", "--action", "sync"]);
     assert!(is_ok && take_arrived(&hosts[0]).contains_key("main.yml"), "{output}");
 
     // The next version has the same requirements, and a mistake that a run would find only after it has changed hosts.
@@ -83,7 +83,7 @@ async fn a_project_does_what_it_does_alone() {
     }
     fs::write(shop.join("plays/roles/app/templates/app.conf.j2"), "port = 80\n{% if port }\n").unwrap();
     plane.cli_ok(&["projects", "push", "shop", shop.to_str().unwrap()]);
-    let (is_ok, output) = said(&plane, &["actions", "test", "site"]);
+    let (is_ok, output) = run_cli(&plane, &["actions", "test", "site"]);
     assert!(!is_ok && output.contains("failed: plays/roles/app/templates/app.conf.j2:2: "), "{output}");
     assert!(!output.contains("installing"), "{output}");
     assert!(hosts.iter().all(|host| take_arrived(host).is_empty()));
@@ -140,9 +140,9 @@ async fn an_archive_and_the_nodes_add_to_a_playbook_and_replace_nothing() {
     ]);
     plane.post("apply", documents).await.unwrap();
 
-    let (is_ok, output) = said(&plane, &["run", "--node", "one", "--action", "site"]);
+    let (is_ok, output) = run_cli(&plane, &["run", "--node", "one", "--action", "site"]);
     assert!(is_ok && output.contains("All assertions passed"), "{output}");
     assert!(output.contains("site.yml of shop.tar is not used"), "{output}");
-    let (is_ok, output) = said(&plane, &["run", "--node", "one", "--action", "nothing"]);
+    let (is_ok, output) = run_cli(&plane, &["run", "--node", "one", "--action", "nothing"]);
     assert!(is_ok && !output.contains("assertions"), "{output}");
 }

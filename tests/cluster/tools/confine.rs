@@ -21,14 +21,14 @@ use rscaler_test_support::wait::until;
 
 /// Runs a script in the same way as a peer runs its programs.
 fn confined(options: &[&str], script: &str) -> Output {
-    let said = Command::new(binary())
+    let printed = Command::new(binary())
         .arg(confine::COMMAND)
         .args(options)
         .args(["--", "/bin/sh", "-c", script])
         .output()
         .unwrap();
-    println!("{script}: {said:?}");
-    said
+    println!("{script}: {printed:?}");
+    printed
 }
 
 fn open_to_all(path: &Path, mode: u32) {
@@ -72,10 +72,10 @@ fn a_confined_program_reaches_what_it_was_given_and_no_more() {
         assert!(!works(&script), "{script}");
     }
     assert_eq!(fs::read_to_string(dir.path().join("others/file")).unwrap(), "others");
-    let said = confined(&["--read", &given], "id -u; exec cat /proc/self/status");
-    let said = String::from_utf8_lossy(&said.stdout).into_owned();
-    assert!(!said.starts_with("0\n"), "nobody is root here: {said}");
-    assert!(said.contains("NoNewPrivs:\t1") && said.contains("CapEff:\t0000000000000000"), "{said}");
+    let printed = confined(&["--read", &given], "id -u; exec cat /proc/self/status");
+    let printed = String::from_utf8_lossy(&printed.stdout).into_owned();
+    assert!(!printed.starts_with("0\n"), "nobody is root here: {printed}");
+    assert!(printed.contains("NoNewPrivs:\t1") && printed.contains("CapEff:\t0000000000000000"), "{printed}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -128,10 +128,10 @@ fn a_peer_without_root_has_namespaces_too() {
     let script =
         "id -un; echo /proc/[0-9]*; grep CapEff /proc/self/status; test ! -e /var/lib; touch /tmp/a ~/b";
     command.args([confine::COMMAND, "--level=Namespaces", "--offline", "--", "/bin/sh", "-c", script]);
-    let said = command.env("_RJEM_MALLOC_CONF", "background_thread:false").output().unwrap();
-    assert!(said.status.success(), "{said:?}");
+    let printed = command.env("_RJEM_MALLOC_CONF", "background_thread:false").output().unwrap();
+    assert!(printed.status.success(), "{printed:?}");
     assert_eq!(
-        String::from_utf8_lossy(&said.stdout),
+        String::from_utf8_lossy(&printed.stdout),
         "rscaler\n/proc/1 /proc/2\nCapEff:\t0000000000000000\n"
     );
 }

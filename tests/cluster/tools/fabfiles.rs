@@ -90,8 +90,8 @@ async fn rich_fabfiles_run_unchanged() {
         [("Which version?", "new"), ("Which version?", "2.5"), ("How many", ""), ("Deploy 2.5 with 2 ", "y")];
     let (task, output) = run(&plane, "release", &answers).await;
     assert_eq!(task["state"], "succeeded", "{task} {output}");
-    for said in ["[web02] out: migrating shop", "[web01] out: root", "tomcat is up", "tomcat is down"] {
-        assert!(output.contains(said), "{said}: {output}");
+    for printed in ["[web02] out: migrating shop", "[web01] out: root", "tomcat is up", "tomcat is down"] {
+        assert!(output.contains(printed), "{printed}: {output}");
     }
     let read = |file: &str| std::fs::read_to_string(user.home.join(file)).unwrap();
     assert_eq!(read("webapps/app.war"), "a war file\n");
@@ -108,8 +108,8 @@ async fn rich_fabfiles_run_unchanged() {
     let (task, output) = run(&plane, "site", &[("Name?", "Ann"), ("Password:", "abc")]).await;
     let reason = "the password of Ann is too short";
     assert_eq!((&task["exit_code"], &task["reason"]), (&json!(7), &json!(reason)), "{task} {output}");
-    for said in ["packing site", "root", "deployed", "migrating shop by 2", "through a gateway"] {
-        assert!(output.contains(said), "{said}: {output}");
+    for printed in ["packing site", "root", "deployed", "migrating shop by 2", "through a gateway"] {
+        assert!(output.contains(printed), "{printed}: {output}");
     }
     assert_eq!(
         [output.matches("@web01 is").count(), output.matches("@web02 is").count()],

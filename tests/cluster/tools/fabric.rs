@@ -234,28 +234,28 @@ def look():
     plane.apply(&version("1"));
     let action = json!({"kind": "action", "name": "look", "type": "fabric", "fabfile": script, "tasks": ["look"], "files": ["version"], "timeout": "5m"});
     plane.apply(&action.to_string());
-    let look = || async {
+    let run_and_read = || async {
         let task = ended(&plane, &start(&plane, "look").await).await;
         let output = plane.cli_ok(&["tasks", "output", &task["id"].to_string()]);
         output.lines().find_map(|line| line.strip_prefix("seen: ")).expect(&output).to_string()
     };
     // A run that follows at once may come before the process is free.
     let again = until("a run in the process of the one before", TIMEOUT, || async {
-        let first = look().await;
-        let second = look().await;
+        let first = run_and_read().await;
+        let second = run_and_read().await;
         assert!(second.ends_with(" False 1"), "{second}");
         if first == second { Ok(second) } else { Err((first, second)) }
     })
     .await;
     plane.apply(&version("2"));
-    let changed = look().await;
+    let changed = run_and_read().await;
     assert!(
         changed.ends_with(" False 2") && changed.split(' ').next() != again.split(' ').next(),
         "{changed}"
     );
     plane.apply(&version("shares memory"));
     for _ in 0..4 {
-        look().await;
+        run_and_read().await;
     }
 }
 
@@ -365,11 +365,11 @@ def give_up():
         if output.contains("sleep 300") { Ok(output) } else { Err(output) }
     })
     .await;
-    let said = |output: &str, what: &str| {
+    let value_after = |output: &str, what: &str| {
         let found = output.lines().find_map(|line| line.strip_prefix(what)?.strip_prefix(' '));
         found.unwrap_or_else(|| panic!("{what}: {output}")).to_string()
     };
-    let gateway = said(&victim, "gateway");
+    let gateway = value_after(&victim, "gateway");
     plane.apply(&format!(
             "{{kind: action, name: attack, type: fabric, fabfile: {{file: attack.py}}, tasks: ['attack:{gateway}'], timeout: 5m}}"
 ));
@@ -391,10 +391,10 @@ def give_up():
         ("processes", "{'rscaler_fabric'}"),
         ("limit", "4096"),
     ] {
-        assert_eq!(said(&output, what), result, "{what}: {output}");
+        assert_eq!(value_after(&output, what), result, "{what}: {output}");
     }
     if rustix::process::geteuid().is_root() {
-        assert_ne!(said(&output, "user"), said(&victim, "user"));
+        assert_ne!(value_after(&output, "user"), value_after(&victim, "user"));
     } else {
         println!("skipped: comparing the users of two scripts takes root");
     }

@@ -70,12 +70,17 @@ def hidden():
 #[ignore = "slow, needs venv, clients, sudo"]
 async fn hosts_that_run_side_by_side_never_repeat_what_runs_once() {
     let fleet = Fleet::start().await;
-    for (task, count, said) in [("listed", 1, "runs once for all hosts"), ("hidden", 0, "has `@runs_once`")] {
+    for (task, count, expected_text) in
+        [("listed", 1, "runs once for all hosts"), ("hidden", 0, "has `@runs_once`")]
+    {
         let action =
             json!({"kind": "action", "name": "work", "type": "fabric", "fabfile": ONCE, "tasks": [task]});
         fleet.plane.apply(&action.to_string());
         let output = text(&fleet.plane.cli(&ON_WEB));
-        assert!(output.matches("out: migrated").count() == count && output.contains(said), "{output}");
+        assert!(
+            output.matches("out: migrated").count() == count && output.contains(expected_text),
+            "{output}"
+        );
     }
 }
 

@@ -50,12 +50,12 @@ async fn ssh_scp_and_rsync_work_through_a_gateway() {
         (status.code(), text(stdout), text(stderr))
     };
 
-    let said = run("ssh -F ssh_config web01 'cat; echo problem >&2; exit 7' <<<input").await;
-    assert_eq!(said, (Some(7), "input\n".into(), "problem\n".into()));
+    let printed = run("ssh -F ssh_config web01 'cat; echo problem >&2; exit 7' <<<input").await;
+    assert_eq!(printed, (Some(7), "input\n".into(), "problem\n".into()));
 
     // The program ends when nobody reads its output any more.
-    let said = run("ssh -F ssh_config web01 'cat /dev/zero' | head -c 10 | wc -c").await;
-    assert_eq!(said, (Some(0), "10\n".into(), String::new()));
+    let printed = run("ssh -F ssh_config web01 'cat /dev/zero' | head -c 10 | wc -c").await;
+    assert_eq!(printed, (Some(0), "10\n".into(), String::new()));
 
     // A shared connection is kept. Its client closes a channel as soon as the output has ended.
     let shared = "shared='ssh -F ssh_config -o ControlMaster=auto -o ControlPersist=9 -o ControlPath=./shared web01'
@@ -77,8 +77,8 @@ async fn ssh_scp_and_rsync_work_through_a_gateway() {
         ("deploy@web01", &*format!("rscaler: web01 is reached as `{}`, not as `deploy`", user_name())),
         ("silent", "unreachable"),
     ] {
-        let (code, _, said) = run(&format!("ssh -F ssh_config {target} true")).await;
-        assert!(code == Some(255) && said.contains(why), "{target}: {code:?} {said}");
+        let (code, _, printed) = run(&format!("ssh -F ssh_config {target} true")).await;
+        assert!(code == Some(255) && printed.contains(why), "{target}: {code:?} {printed}");
     }
     assert!(gateway.why_unreached("silent").is_some_and(|why| gateway.is_connection_error("silent", &why)));
     assert!(!gateway.is_connection_error("web01", "web01:22: unreachable: says a script"));

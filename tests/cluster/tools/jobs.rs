@@ -47,12 +47,12 @@ async fn a_result_reaches_each_kind_of_step_or_the_run_fails_and_names_it() {
         (output.status.success(), fleet.take(), text(&output))
     };
     for action in ["command", "fabric", "ansible"] {
-        let (succeeds, logged, said) = run(&["*00"], action, &["web01", "web02"]);
-        assert_eq!((succeeds, logged.as_str()), (true, "web00:1 web00:2"), "{action}: {said}");
-        let (succeeds, logged, said) = run(&["web00", "web01"], action, &["web02"]);
+        let (succeeds, logged, printed_text) = run(&["*00"], action, &["web01", "web02"]);
+        assert_eq!((succeeds, logged.as_str()), (true, "web00:1 web00:2"), "{action}: {printed_text}");
+        let (succeeds, logged, printed_text) = run(&["web00", "web01"], action, &["web02"]);
         assert!(
-            !succeeds && logged.is_empty() && said.contains("no result for `release`"),
-            "{action}: {logged}: {said}"
+            !succeeds && logged.is_empty() && printed_text.contains("no result for `release`"),
+            "{action}: {logged}: {printed_text}"
         );
     }
     assert_eq!(run(&["*"], "ansible", &["web01", "web02"]).1, "web01:1 web02:2", "each host has its own");
@@ -67,10 +67,10 @@ async fn a_result_reaches_each_kind_of_step_or_the_run_fails_and_names_it() {
             json!({"kind": "job", "name": "free", "cluster": "web", "steps": [{"action": "build", "target": "cluster"}, {"action": "chosen"}]}),
         ],
     );
-    let (succeeds, _, said) = run(&["web00", "web01"], "local", &["web02"]);
-    assert!(!succeeds && said.contains("no result for `release`"), "{said}");
-    let said = text(&fleet.plane.cli(&["jobs", "run", "free"]));
-    assert_eq!(fleet.take(), "web01:1", "also without a target: {said}");
+    let (succeeds, _, printed_text) = run(&["web00", "web01"], "local", &["web02"]);
+    assert!(!succeeds && printed_text.contains("no result for `release`"), "{printed_text}");
+    let printed_text = text(&fleet.plane.cli(&["jobs", "run", "free"]));
+    assert_eq!(fleet.take(), "web01:1", "also without a target: {printed_text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -103,8 +103,11 @@ async fn a_schedule_cleans_up_without_a_result_and_warns_if_one_replaces_a_defau
             &fleet.plane,
             &[json!({"kind": "schedule", "name": "nightly", "cron": "@yearly", "steps": steps})],
         );
-        let said = text(&fleet.plane.cli(&["schedules", "run", "nightly", "--wait"]));
-        assert!(fleet.take() == logged && said.contains(warning), "{second} when {when}: {said}");
+        let printed_text = text(&fleet.plane.cli(&["schedules", "run", "nightly", "--wait"]));
+        assert!(
+            fleet.take() == logged && printed_text.contains(warning),
+            "{second} when {when}: {printed_text}"
+        );
     }
 }
 
@@ -139,17 +142,19 @@ async fn a_start_chooses_the_ref_the_tags_and_check_mode_for_itself_alone() {
         assert!(output.status.success(), "{more:?}: {}", text(&output));
         (fleet.take(), text(&output))
     };
-    let (logged, said) = run(&["--ref", "v1", "--tags", "config"]);
+    let (logged, printed_text) = run(&["--ref", "v1", "--tags", "config"]);
     assert!(
-        logged == "backup2 v1-config-0" && said.contains("no task for them: web01, web02"),
-        "{logged}: {said}"
+        logged == "backup2 v1-config-0" && printed_text.contains("no task for them: web01, web02"),
+        "{logged}: {printed_text}"
     );
     assert_eq!(run(&[]).0, "backup2 v2-code-0 v2-config-0");
     assert_eq!(run(&["--check"]).0, "");
-    let (logged, said) = run(&["--dry-run"]);
+    let (logged, printed_text) = run(&["--dry-run"]);
     assert!(
-        logged.is_empty() && said.contains("step 2: site") && said.contains("on web00, web01, web02"),
-        "{said}"
+        logged.is_empty()
+            && printed_text.contains("step 2: site")
+            && printed_text.contains("on web00, web01, web02"),
+        "{printed_text}"
     );
     assert!(refusal(plane, &["jobs", "run", "release", "--ref", "main"]).contains("only these refs: v*"));
     assert!(
@@ -181,13 +186,13 @@ async fn a_script_that_chooses_its_hosts_needs_no_target_and_a_job_refuses_anoth
             json!({"kind": "job", "name": "aimed", "steps": [{"action": "one", "target": {"nodes": ["web00", "web01"]}}]}),
         ],
     );
-    let said = text(&plane.cli(&["jobs", "run", "release"]));
-    assert!(fleet.take() == "on2 on1 on0" && said.contains("built."), "{said}");
+    let printed_text = text(&plane.cli(&["jobs", "run", "release"]));
+    assert!(fleet.take() == "on2 on1 on0" && printed_text.contains("built."), "{printed_text}");
     assert!(refusal(plane, &["run", "--action", "all"]).contains("every host of the fleet"));
     assert!(refusal(plane, &["jobs", "run", "aimed"]).contains("but `deploy` is for web02"));
     assert_eq!(fleet.take(), "");
-    let said = text(&plane.cli(&["run", "--node", "web00,web01", "--action", "one"]));
-    assert!(fleet.take() == "on2" && said.contains("warning: the target is"), "{said}");
+    let printed_text = text(&plane.cli(&["run", "--node", "web00,web01", "--action", "one"]));
+    assert!(fleet.take() == "on2" && printed_text.contains("warning: the target is"), "{printed_text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -250,16 +255,19 @@ async fn an_action_logs_in_with_its_own_profile_and_never_as_root_if_it_asks_for
     };
     let command = json!({"type": "command", "script": "echo as $(id -un)."});
     for action in [command.clone(), json!({"type": "fabric", "fabfile": fabfile, "tasks": ["who"]})] {
-        let said = run(action, Some("app"));
-        assert!(said.contains(&format!("as {user}.")), "{said}");
+        let printed_text = run(action, Some("app"));
+        assert!(printed_text.contains(&format!("as {user}.")), "{printed_text}");
     }
     assert!(plane.cli_ok(&["runs", "show", "1"]).contains("ssh_profile: app"), "an approver must see it");
     assert!(run(command, None).contains("as root."));
     let ansible = json!({"type": "ansible", "playbook": site.to_string()});
-    let said = run(ansible.clone(), Some("app"));
-    assert!(said.contains("changed=1"), "{said}");
-    let said = run(ansible, None);
-    assert!(said.contains("changed=0") && said.contains("give the action an `ssh_profile`"), "{said}");
+    let printed_text = run(ansible.clone(), Some("app"));
+    assert!(printed_text.contains("changed=1"), "{printed_text}");
+    let printed_text = run(ansible, None);
+    assert!(
+        printed_text.contains("changed=0") && printed_text.contains("give the action an `ssh_profile`"),
+        "{printed_text}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -278,8 +286,14 @@ async fn a_playbook_for_another_user_gets_a_warning_and_a_job_refuses_it() {
             json!({"kind": "job", "name": "site", "steps": [{"action": "site", "target": {"node": "web00"}}]}),
         ],
     );
-    let said = text(&plane.cli(&["run", "--node", "web00", "--action", "site"]));
-    assert!(said.contains("changed=1") && said.contains("`remote_user: deploy`"), "{said}");
-    let said = text(&plane.cli(&["jobs", "run", "site"]));
-    assert!(said.contains("changed=0") && said.contains("`remote_user: deploy`"), "{said}");
+    let printed_text = text(&plane.cli(&["run", "--node", "web00", "--action", "site"]));
+    assert!(
+        printed_text.contains("changed=1") && printed_text.contains("`remote_user: deploy`"),
+        "{printed_text}"
+    );
+    let printed_text = text(&plane.cli(&["jobs", "run", "site"]));
+    assert!(
+        printed_text.contains("changed=0") && printed_text.contains("`remote_user: deploy`"),
+        "{printed_text}"
+    );
 }

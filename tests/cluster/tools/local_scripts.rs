@@ -54,11 +54,11 @@ async fn each_tool_runs_a_local_script_with_its_files_and_leaves_no_object() {
     ] {
         let mut run = plane.cli_command(&["run", "--cluster", "web"]);
         let ran = run.args(arguments.split(' ')).current_dir(checkout.path()).output().unwrap();
-        let said = String::from_utf8_lossy(&ran.stderr);
-        assert!(ran.status.success(), "{tool}: {said}{}", String::from_utf8_lossy(&ran.stdout));
+        let printed = String::from_utf8_lossy(&ran.stderr);
+        assert!(ran.status.success(), "{tool}: {printed}{}", String::from_utf8_lossy(&ran.stdout));
         assert!(
-            said.contains("6 files from ") && said.contains("left out what Git ignores: .env."),
-            "{said}"
+            printed.contains("6 files from ") && printed.contains("left out what Git ignores: .env."),
+            "{printed}"
         );
         assert_eq!(host.read(tool).unwrap(), "workers: 4\n");
     }

@@ -90,10 +90,10 @@ async fn earlier_commits_are_fetched_from_a_plain_sshd_and_a_hanging_fetch_holds
     relay.hanging.send_replace(Some(0));
     start(&plane, "fetch").await;
     relay.hanging.subscribe().wait_for(|count| *count == Some(1)).await.unwrap();
-    let (stale, said) = run(&plane, "show").await;
+    let (stale, output) = run(&plane, "show").await;
     assert!(
-        stale["projects"][0]["version"] == 1 && said.contains("so its last version is used"),
-        "{stale} {said}"
+        stale["projects"][0]["version"] == 1 && output.contains("so its last version is used"),
+        "{stale} {output}"
     );
 }
 
@@ -113,10 +113,10 @@ async fn requirements_name_paths_as_for_pip_and_are_installed_again_if_they_were
     let tasks = plane.cli_json(&["projects", "tasks", "shop"]);
     assert_eq!(tasks[0]["arguments"][0]["default"], "None", "the page would ask for it: {tasks}");
     for _ in 0..2 {
-        let (_, said) = run(&plane, "show").await;
-        assert!(said.contains("installing needs/live.txt"), "{said}");
-        let installed = said.lines().find_map(|line| line.strip_prefix("hello "));
+        let (_, output) = run(&plane, "show").await;
+        assert!(output.contains("installing needs/live.txt"), "{output}");
+        let installed = output.lines().find_map(|line| line.strip_prefix("hello "));
         let installed = installed.filter(|path| path.contains("/projects/requirements-txt-"));
-        fs::remove_dir_all(installed.unwrap_or_else(|| panic!("{said}"))).unwrap();
+        fs::remove_dir_all(installed.unwrap_or_else(|| panic!("{output}"))).unwrap();
     }
 }

@@ -40,8 +40,8 @@ pub(crate) async fn run(plane: &Plane, action: &str) -> (Value, String) {
     let run = start(plane, action).await;
     let task = ended(plane, &run).await;
     let output = plane.cli(&["tasks", "output", &task["id"].to_string()]);
-    let said = [task["reason"].to_string().as_bytes(), &output.stdout, &output.stderr].concat();
-    (plane.get(&format!("runs/{run}")).await.unwrap(), String::from_utf8_lossy(&said).into_owned())
+    let printed = [task["reason"].to_string().as_bytes(), &output.stdout, &output.stderr].concat();
+    (plane.get(&format!("runs/{run}")).await.unwrap(), String::from_utf8_lossy(&printed).into_owned())
 }
 
 /// What the command line says when it fails.
@@ -140,8 +140,11 @@ async fn a_pushed_directory_runs_as_a_checkout_with_its_requirements() {
          {kind: action, name: greedy, type: fabric, project: shop, path: fabfile.py, tasks: [greedy]}\n---\n\
          {kind: action, name: mistyped, type: fabric, project: shop, path: fab.py, tasks: [deploy]}",
     );
-    let (first, said) = run(&plane, "deploy").await;
-    assert!(said.contains("out: hello one 600") && said.contains("installing requirements.txt"), "{said}");
+    let (first, printed) = run(&plane, "deploy").await;
+    assert!(
+        printed.contains("out: hello one 600") && printed.contains("installing requirements.txt"),
+        "{printed}"
+    );
     assert_eq!(first["projects"], json!([{"project": "shop", "version": 1}]));
     let task = first["steps"][0]["tasks"][0].to_string();
     assert_eq!(plane.cli_json(&["tasks", "files", &task]), json!([{"name": "built.txt", "bytes": 3}]));
@@ -149,13 +152,13 @@ async fn a_pushed_directory_runs_as_a_checkout_with_its_requirements() {
 
     write(&shop, &[("pages/Über uns.txt", "two")]);
     plane.cli_ok(&push);
-    let (second, said) = run(&plane, "deploy").await;
-    assert!(said.contains("out: hello two") && !said.contains("installing"), "{said}");
+    let (second, printed) = run(&plane, "deploy").await;
+    assert!(printed.contains("out: hello two") && !printed.contains("installing"), "{printed}");
     assert_eq!(second["projects"][0]["version"], 2);
     assert_eq!(plane.cli_ok(&["projects", "cat", "shop", "pages/Über uns.txt", "--at", "1"]), "one");
     assert!(run(&plane, "mistyped").await.1.contains("version 2 of project `shop` has no `fab.py`"));
-    let (_, said) = run(&plane, "greedy").await;
-    assert!(said.contains("larger than the peer's setting `script_disk`"), "{said}");
+    let (_, printed) = run(&plane, "greedy").await;
+    assert!(printed.contains("larger than the peer's setting `script_disk`"), "{printed}");
     assert!(refusal(&plane, &["delete", "project", "shop", "--yes"]).contains("in use by action `deploy`"));
 
     plane.cli_ok(&["files", "put", shop.join("fabfile.py").to_str().unwrap()]);
@@ -234,8 +237,8 @@ async fn a_repository_is_fetched_with_its_secret_and_runs_while_its_server_is_do
 
     plane.apply("{kind: action, name: show, type: fabric, project: shop, path: ops/fabfile.py, directory: ops, tasks: [show]}");
     let second = commit("second");
-    let (on_request, said) = run(&plane, "show").await;
-    assert!(said.contains(&format!("first\n{first}\n")), "{said}");
+    let (on_request, printed) = run(&plane, "show").await;
+    assert!(printed.contains(&format!("first\n{first}\n")), "{printed}");
     assert_eq!(on_request["projects"], json!([{"project": "shop", "version": 1, "commit": first}]));
     let shown = plane.cli_ok(&["runs", "show", &on_request["id"].to_string()]);
     assert!(shown.contains(&format!("project shop, version 1, commit {first}")), "{shown}");
@@ -245,15 +248,15 @@ async fn a_repository_is_fetched_with_its_secret_and_runs_while_its_server_is_do
     let wrong_key = sh(shop.parent().unwrap(), "ssh-keygen -qt ed25519 -N '' -f other; cat other.pub");
     let other_server = format!("repository: '{over_ssh}', secret: key, known_hosts: '* {wrong_key}'");
     project(&format!("{other_server}, sync: each-run"));
-    let (stale, said) = run(&plane, "show").await;
-    assert!(said.contains("so its last version is used") && said.contains("second\n"), "{said}");
+    let (stale, printed) = run(&plane, "show").await;
+    assert!(printed.contains("so its last version is used") && printed.contains("second\n"), "{printed}");
     assert!(
         stale["projects"][0]["sync_failure"].as_str().unwrap().contains("SSH key is not the one"),
         "{stale}"
     );
     project(&format!("{other_server}, sync: each-run-or-fail"));
-    let (failed, said) = run(&plane, "show").await;
-    assert!(failed["state"] == "failed" && said.contains("can't be fetched"), "{said}");
+    let (failed, printed) = run(&plane, "show").await;
+    assert!(failed["state"] == "failed" && printed.contains("can't be fetched"), "{printed}");
     assert!(plane.get("projects/shop/state").await.unwrap()["sync_failure"].is_string());
 
     // Another ref is fetched by the next run, whatever `sync` says.

@@ -35,7 +35,7 @@ async fn apply(plane: &Plane, name: &str, options: Value) -> (Value, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, puppet, clients, sudo"]
-async fn a_manifest_is_applied_and_its_failures_are_told() {
+async fn a_manifest_is_applied_and_its_failures_are_reported() {
     let hosts = [Host::start(), Host::start()];
     let plane = Plane::start(1).await;
     plane.apply(&nodes(&hosts));
@@ -90,10 +90,10 @@ async fn apply_a_site(plane: &Plane, hosts: &[Host; 2]) {
     let run = start(plane, "site").await;
     until("one run to wait for the other", TIMEOUT, || async {
         let tasks = plane.get(&format!("tasks?run={run}")).await.unwrap();
-        let said: String = tasks["items"].as_array().unwrap().iter().map(output).collect();
+        let printed: String = tasks["items"].as_array().unwrap().iter().map(output).collect();
         let begun = hosts.iter().filter_map(|host| host.read("begun")).count();
-        assert!(begun < 2 && tasks["items"][0]["finished"].is_null(), "{said}");
-        if begun == 1 && said.contains("Waiting for another run") { Ok(()) } else { Err(said) }
+        assert!(begun < 2 && tasks["items"][0]["finished"].is_null(), "{printed}");
+        if begun == 1 && printed.contains("Waiting for another run") { Ok(()) } else { Err(printed) }
     })
     .await;
     hosts.iter().for_each(|host| host.write("go", ""));

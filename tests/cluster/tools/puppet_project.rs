@@ -12,7 +12,7 @@ use serde_json::json;
 
 use crate::first_path::nodes;
 use crate::tools::alone::{checkout, ssh_options, succeed, take_arrived};
-use crate::tools::ansible_project::said;
+use crate::tools::ansible_project::run_cli;
 use rscaler_test_support::hosts::Host;
 use rscaler_test_support::plane::Plane;
 
@@ -95,7 +95,7 @@ async fn a_control_repository_does_what_it_does_alone() {
                         "facts": {"role": "front"}, "sudo": false});
     plane.apply(&action.to_string());
 
-    let (is_ok, output) = said(&plane, &["run", "--cluster", "web", "--action", "site"]);
+    let (is_ok, output) = run_cli(&plane, &["run", "--cluster", "web", "--action", "site"]);
     assert!(is_ok && output.contains("installing Puppetfile"), "{output}");
     let ours = take_arrived(&hosts[0]);
     assert!(
@@ -117,7 +117,7 @@ async fn a_control_repository_does_what_it_does_alone() {
          "modules": ["control.tar.gz"], "facts": {"role": "front"}, "sudo": false},
     ]);
     plane.post("apply", documents).await.unwrap();
-    let (is_ok, output) = said(&plane, &["run", "--cluster", "web", "--action", "packed"]);
+    let (is_ok, output) = run_cli(&plane, &["run", "--cluster", "web", "--action", "packed"]);
     assert!(is_ok, "{output}");
     assert_eq!(ours, take_arrived(&hosts[0]));
 
@@ -126,7 +126,7 @@ async fn a_control_repository_does_what_it_does_alone() {
     fs::write(control.join("site-modules/profile/templates/shop.conf.epp"), "\nport = <%= $port + %>\n")
         .unwrap();
     push();
-    let (is_ok, output) = said(&plane, &["actions", "test", "site"]);
+    let (is_ok, output) = run_cli(&plane, &["actions", "test", "site"]);
     assert!(
         !is_ok && output.contains("failed: site-modules/profile/templates/shop.conf.epp:2: "),
         "{output}"
@@ -134,6 +134,6 @@ async fn a_control_repository_does_what_it_does_alone() {
 
     fs::write(control.join("Puppetfile"), puppetfile + "mod 'acme/more', ENV['VERSION']\n").unwrap();
     push();
-    let (is_ok, output) = said(&plane, &["run", "--cluster", "web", "--action", "site"]);
+    let (is_ok, output) = run_cli(&plane, &["run", "--cluster", "web", "--action", "site"]);
     assert!(!is_ok && output.contains("Puppetfile:7: `ENV` is Ruby"), "{output}");
 }

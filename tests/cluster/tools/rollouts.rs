@@ -12,7 +12,7 @@ use rscaler_test_support::hosts::Host;
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::sshd::Setup;
 
-const IN_TURN: &str = "+0 -0 +1 -1 +2 -2";
+const ONE_AT_A_TIME: &str = "+0 -0 +1 -1 +2 -2";
 
 /// The cluster `web` of three hosts, and a script `work`. On host 0 it logs `+0` when it begins, and `-0` if it succeeds.
 pub(crate) struct Logged {
@@ -73,27 +73,30 @@ impl Logged {
     }
 
     fn expect(&self, action: &Value, fields: Value, broken: &[usize], order: &str) {
-        let (succeeds, logged, said) = self.run(action, fields.clone(), broken);
-        assert_eq!((succeeds, logged.as_str()), (broken.is_empty(), order), "{action} {fields}: {said}");
+        let (succeeds, logged, printed) = self.run(action, fields.clone(), broken);
+        assert_eq!((succeeds, logged.as_str()), (broken.is_empty(), order), "{action} {fields}: {printed}");
     }
 
     fn expect_refusal(&self, action: &Value, fields: Value, words: &[&str]) {
-        let (succeeds, logged, said) = self.run(action, fields.clone(), &[]);
-        let is_explained = words.iter().all(|word| said.contains(word));
-        assert!(!succeeds && logged.is_empty() && is_explained, "{action} {fields}: {logged}: {said}");
+        let (succeeds, logged, printed) = self.run(action, fields.clone(), &[]);
+        let is_explained = words.iter().all(|word| printed.contains(word));
+        assert!(!succeeds && logged.is_empty() && is_explained, "{action} {fields}: {logged}: {printed}");
     }
 
     fn expect_warning(&self, action: &Value, fields: Value, order: &str, warning: &str) {
-        let (succeeds, logged, said) = self.run(action, fields.clone(), &[]);
-        let is_warned = said.lines().any(|line| line.contains("warning") && line.contains(warning));
-        assert!(succeeds && logged == order && is_warned, "{action} {fields}: {logged}: {said}");
+        let (succeeds, logged, printed) = self.run(action, fields.clone(), &[]);
+        let is_warned = printed.lines().any(|line| line.contains("warning") && line.contains(warning));
+        assert!(succeeds && logged == order && is_warned, "{action} {fields}: {logged}: {printed}");
     }
 
     /// The five fields of an action that has a task for each host.
     fn expect_all_fields(&self, action: &Value) {
-        self.expect(action, json!({"parallelism": 1}), &[], IN_TURN);
-        let (succeeds, logged, said) = self.run(action, json!({"batch": 2}), &[]);
-        assert!(succeeds && logged.len() == IN_TURN.len() && logged.ends_with("+2 -2"), "{logged}: {said}");
+        self.expect(action, json!({"parallelism": 1}), &[], ONE_AT_A_TIME);
+        let (succeeds, logged, printed) = self.run(action, json!({"batch": 2}), &[]);
+        assert!(
+            succeeds && logged.len() == ONE_AT_A_TIME.len() && logged.ends_with("+2 -2"),
+            "{logged}: {printed}"
+        );
         self.expect(action, json!({"canary": 1}), &[0], "+0");
         self.expect(action, json!({"health": HEALTH, "batch": 1}), &[], CHECKED);
         self.expect(action, json!({"max_failures": "50%", "parallelism": 1}), &[0, 1], "+0 +1");
@@ -114,7 +117,7 @@ async fn commands_and_copies_follow_each_field() {
     fleet.plane.apply("{kind: file, name: conf, content: x}");
     let copy = json!({"type": "copy", "file": "conf", "to": fleet.plane.path("conf")});
     fleet.expect(&copy, json!({"health": HEALTH, "parallelism": 1}), &[], "ok0 ok1 ok2");
-    for (fields, said) in [
+    for (fields, printed) in [
         (json!({"canary": 1}), "failed on 1 of 3, was not begun on 2"),
         (json!({"batch": 2, "max_failures": "0%"}), "failed on 2 of 3, was not begun on 1"),
         (json!({"parallelism": 1, "max_failures": "50%"}), "failed on 2 of 3, was not begun on 1"),
@@ -122,7 +125,7 @@ async fn commands_and_copies_follow_each_field() {
         fleet.expect_refusal(
             &json!({"type": "copy", "file": "conf", "to": "/dev/null/conf"}),
             fields,
-            &[said],
+            &[printed],
         );
     }
 }
@@ -140,21 +143,21 @@ async fn a_playbook_follows_parallelism_and_ignores_no_other_field_silently() {
     let fleet = Logged::start().await;
     let playbook = json!([{"hosts": "all", "gather_facts": false, "tasks": [{"raw": WORK}]}]);
     let action = json!({"type": "ansible", "playbook": playbook.to_string()});
-    fleet.expect(&action, json!({"parallelism": 1}), &[], IN_TURN);
+    fleet.expect(&action, json!({"parallelism": 1}), &[], ONE_AT_A_TIME);
     for fields in [json!({"canary": 1}), json!({"health": HEALTH})] {
         fleet.expect_refusal(&action, fields, &["`serial`"]);
     }
-    fleet.expect_warning(&action, json!({"batch": 1}), IN_TURN, "`serial`");
+    fleet.expect_warning(&action, json!({"batch": 1}), ONE_AT_A_TIME, "`serial`");
     let step = "{action: work, target: cluster}";
     fleet.plane.apply(&format!("{{kind: job, name: strict, cluster: web, steps: [{step}]}}"));
-    let said = text(&fleet.plane.cli(&["jobs", "run", "strict"]));
-    assert_eq!(fleet.take(), IN_TURN, "{said}");
+    let printed = text(&fleet.plane.cli(&["jobs", "run", "strict"]));
+    assert_eq!(fleet.take(), ONE_AT_A_TIME, "{printed}");
     let fields = json!({"max_failures": "50%", "parallelism": 1});
-    fleet.expect_warning(&action, fields, IN_TURN, "`max_fail_percentage`");
-    let said = text(&fleet.plane.cli(&["jobs", "run", "strict"]));
+    fleet.expect_warning(&action, fields, ONE_AT_A_TIME, "`max_fail_percentage`");
+    let printed = text(&fleet.plane.cli(&["jobs", "run", "strict"]));
     assert!(
-        fleet.take().is_empty() && said.contains("`max_failures` of its action would not hold"),
-        "{said}"
+        fleet.take().is_empty() && printed.contains("`max_failures` of its action would not hold"),
+        "{printed}"
     );
 }
 
@@ -236,16 +239,16 @@ async fn a_fab_for_each_host_follows_each_field_and_keeps_the_care_of_fab_alone(
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, clients, sudo"]
-async fn one_fab_goes_in_turn_and_refuses_what_it_can_not_follow() {
+async fn one_fab_runs_host_by_host_and_refuses_what_it_can_not_follow() {
     let fleet = Logged::start().await;
     let one = |tasks: &[&str]| json!({"type": "fabric", "fabfile": FABRIC_1, "tasks": tasks, "fab": "one"});
     fleet.expect(&one(&["work"]), json!({"max_failures": "0%"}), &[1], "+0 -0 +1");
-    fleet.expect(&one(&["upload", "nothing"]), json!({}), &[], IN_TURN);
-    let (succeeds, logged, said) = fleet.run(&one(&["at_once"]), json!({"parallelism": 1}), &[]);
+    fleet.expect(&one(&["upload", "nothing"]), json!({}), &[], ONE_AT_A_TIME);
+    let (succeeds, logged, printed) = fleet.run(&one(&["at_once"]), json!({"parallelism": 1}), &[]);
     let words: Vec<&str> = logged.split(' ').collect();
     assert!(
         succeeds && words.len() == 6 && words.chunks(2).all(|pair| pair[0][1..] == pair[1][1..]),
-        "{logged}: {said}"
+        "{logged}: {printed}"
     );
     for fields in
         [json!({"batch": 1}), json!({"canary": 1}), json!({"health": HEALTH}), json!({"max_failures": "50%"})]
@@ -274,34 +277,39 @@ async fn a_script_that_conflicts_with_a_rollout_ends_before_it_goes_beyond_the_c
     );
     let idle_canary = json!({"canary": 1, "parallelism": 2, "fab": "each"});
     fleet.expect_refusal(&project("three.py", &["second"]), idle_canary, &["web00 is a canary"]);
-    let (succeeds, logged, said) = fleet.run(&project("one.py", &["by_name"]), json!({"canary": 1}), &[]);
-    assert!(!succeeds && logged == "+0 -0" && said.contains("turns to web01"), "{logged}: {said}");
+    let (succeeds, logged, printed) = fleet.run(&project("one.py", &["by_name"]), json!({"canary": 1}), &[]);
+    assert!(!succeeds && logged == "+0 -0" && printed.contains("turns to web01"), "{logged}: {printed}");
     fleet.expect_refusal(
         &project("three.py", &["work", "second"]),
         json!({}),
         &["`work` names no hosts", "without a target"],
     );
-    let (_, logged, said) = fleet.run(&project("three.py", &["second"]), json!({}), &[]);
-    assert!(logged == "+1 -1" && said.contains("no task for them: web00, web02"), "{logged}: {said}");
+    let (_, logged, printed) = fleet.run(&project("three.py", &["second"]), json!({}), &[]);
+    assert!(logged == "+1 -1" && printed.contains("no task for them: web00, web02"), "{logged}: {printed}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, clients, sudo"]
-async fn a_doubtful_script_runs_with_a_warning_unless_its_action_has_the_field_fab() {
+async fn a_questionable_script_runs_with_a_warning_unless_its_action_has_the_field_fab() {
     let fleet = Logged::start().await;
     let appending = format!("{FABRIC_1}env.hosts.append('web02')\n");
     fleet.push(&[("one.py", FABRIC_1), ("three.py", FABRIC_3), ("appending.py", &appending)]);
     let reload = project("three.py", &["reload"]);
-    fleet.expect_warning(&reload, json!({}), IN_TURN, "may be meant to be local");
+    fleet.expect_warning(&reload, json!({}), ONE_AT_A_TIME, "may be meant to be local");
     fleet.expect_refusal(&reload, json!({"fab": "one"}), &["may be meant to be local"]);
-    fleet.expect_warning(&reload, json!({"batch": 1}), IN_TURN, "turns to web02");
-    let after_one = format!("+1 -1 {IN_TURN}");
+    fleet.expect_warning(&reload, json!({"batch": 1}), ONE_AT_A_TIME, "turns to web02");
+    let after_one = format!("+1 -1 {ONE_AT_A_TIME}");
     fleet.expect_warning(&project("three.py", &["second", "work"]), json!({}), &after_one, "names no hosts");
     let migrating = project("one.py", &["nothing", "migrate"]);
-    fleet.expect_warning(&migrating, json!({"canary": 1}), IN_TURN, "`migrate` runs once for all hosts");
+    fleet.expect_warning(
+        &migrating,
+        json!({"canary": 1}),
+        ONE_AT_A_TIME,
+        "`migrate` runs once for all hosts",
+    );
     fleet.expect_warning(&migrating, json!({"max_failures": "50%"}), "+0 -0", "`max_failures` has no effect");
 
     fleet.plane.apply("{kind: cluster, name: db}");
     fleet.plane.cli_ok(&["patch", "host", "web02", "cluster=db"]);
-    fleet.expect_warning(&project("appending.py", &["work"]), json!({}), IN_TURN, "is for web02");
+    fleet.expect_warning(&project("appending.py", &["work"]), json!({}), ONE_AT_A_TIME, "is for web02");
 }

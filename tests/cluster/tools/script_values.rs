@@ -12,7 +12,7 @@ const SAY: &str = "sh $RSCALER_DIR/say";
 #[ignore = "slow"]
 async fn scripts_run_with_an_empty_value_unless_they_need_it() {
     let fleet = Logged::start().await;
-    for (script, logged, said) in [
+    for (script, logged, expected) in [
         (format!("{SAY} $(($keep + 1)):"), "", "`keep` is empty"),
         (format!("{SAY} $((keep + 1)):"), "1:0", "warning: the result `keep` is empty"),
         (format!("{SAY} $((count + 1)):"), "1:0", "warning: the script reads the parameter `count`"),
@@ -26,7 +26,7 @@ async fn scripts_run_with_an_empty_value_unless_they_need_it() {
         fleet.plane.apply(&job.to_string());
         let output = text(&fleet.plane.cli(&["jobs", "run", "prune", "--host", "web00", "--with", "count="]));
         assert_eq!(fleet.take(), logged, "{script}: {output}");
-        assert!(output.contains(said), "{script}: {output}");
+        assert!(output.contains(expected), "{script}: {output}");
     }
     assert_eq!(fleet.hosts[0].read("quoted").unwrap().trim_end(), "$count");
 }

@@ -122,8 +122,8 @@ impl LogDisk {
     }
 
     /// Reads the current content.
-    pub(crate) fn look<T>(&self, look: impl FnOnce(&Content) -> T) -> T {
-        look(&self.inner.lock().current)
+    pub(crate) fn inspect<T>(&self, inspect: impl FnOnce(&Content) -> T) -> T {
+        inspect(&self.inner.lock().current)
     }
 
     /// A vote that was written but not synced.
@@ -215,7 +215,7 @@ impl SimLog {
     }
 
     fn synced(&self, count: usize) {
-        let mut told = Vec::new();
+        let mut completions = Vec::new();
         let fault = {
             let mut inner = self.disk.inner.lock();
             if inner.process != self.process {
@@ -228,14 +228,14 @@ impl SimLog {
                 if fault.is_none() {
                     inner.durable.apply(change);
                 }
-                told.extend(done);
+                completions.extend(done);
             }
             fault
         };
         if let Some(fault) = fault {
             self.fatal.report(format!("syncing the log: {}", failed(fault)));
         }
-        for done in told {
+        for done in completions {
             done(fault.map_or(Ok(()), |fault| Err(failed(fault))));
         }
     }
@@ -299,7 +299,7 @@ impl Log for SimLog {
 
     fn read(&self, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<(LogPosition, Record)>> {
         let state = self.state();
-        self.disk.look(|content| {
+        self.disk.inspect(|content| {
             let mut entries = Vec::new();
             let mut bytes = 0;
             let from = from.max(state.first_index());

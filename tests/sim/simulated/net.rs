@@ -30,7 +30,7 @@ const TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 /// The behaviour of the network between two peers, in one direction.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) struct Weather {
+pub(crate) struct LinkQuality {
     /// The minimum delay of a frame, in ms.
     pub(crate) delay_ms: u64,
     /// The maximum additional delay, in ms. It can change the order of frames.
@@ -41,9 +41,9 @@ pub(crate) struct Weather {
     pub(crate) twice: f64,
 }
 
-impl Weather {
+impl LinkQuality {
     /// A good network.
-    pub(crate) const FAIR: Weather = Weather { delay_ms: 0, jitter_ms: 1, loss: 0.0, twice: 0.0 };
+    pub(crate) const FAIR: LinkQuality = LinkQuality { delay_ms: 0, jitter_ms: 1, loss: 0.0, twice: 0.0 };
 }
 
 /// One end of a connection.
@@ -53,7 +53,7 @@ struct End {
     is_client: bool,
 }
 
-enum Parcel {
+enum Packet {
     /// A new connection.
     Open,
     Frame(Frame),
@@ -63,7 +63,7 @@ enum Parcel {
 
 struct Due {
     to: End,
-    parcel: Parcel,
+    parcel: Packet,
 }
 
 /// A new connection, for the acceptor of a peer.
@@ -92,8 +92,8 @@ pub(crate) struct Net {
 
 struct Inner {
     chance: StdRng,
-    fair: Weather,
-    weather: BTreeMap<(u64, u64), Weather>,
+    fair: LinkQuality,
+    weather: BTreeMap<(u64, u64), LinkQuality>,
     cut: BTreeSet<(u64, u64)>,
     /// Peers behind a firewall that drops what others have begun.
     closed: BTreeSet<u64>,
@@ -115,7 +115,7 @@ impl Net {
         Arc::new(Net {
             inner: Mutex::new(Inner {
                 chance: chance::source(seed, "net"),
-                fair: Weather::FAIR,
+                fair: LinkQuality::FAIR,
                 weather: BTreeMap::new(),
                 cut: BTreeSet::new(),
                 closed: BTreeSet::new(),
@@ -157,16 +157,16 @@ impl Net {
         inner.cut.clear();
         inner.closed.clear();
         inner.weather.clear();
-        inner.fair = Weather::FAIR;
+        inner.fair = LinkQuality::FAIR;
     }
 
     /// Sets the default behaviour for all connections.
-    pub(crate) fn set_weather(&self, weather: Weather) {
+    pub(crate) fn set_weather(&self, weather: LinkQuality) {
         self.inner.lock().fair = weather;
     }
 
     /// Sets the behaviour in one direction.
-    pub(crate) fn set_weather_between(&self, from: u64, to: u64, weather: Weather) {
+    pub(crate) fn set_weather_between(&self, from: u64, to: u64, weather: LinkQuality) {
         self.inner.lock().weather.insert((from, to), weather);
     }
 
@@ -184,7 +184,7 @@ impl Net {
     }
 
     /// A peer's process has ended, and its connections with it. If its machine still runs, the other peers get notice.
-    pub(crate) fn drop_peer(&self, peer: u64, are_others_told: bool) {
+    pub(crate) fn drop_peer(&self, peer: u64, are_others_notified: bool) {
         let mut inner = self.inner.lock();
         inner.ports.remove(&peer);
         let its: Vec<(u64, Connection)> = inner
@@ -196,8 +196,8 @@ impl Net {
         for (id, connection) in its {
             let own = End { connection: id, is_client: connection.client == peer };
             inner.ends.remove(&own);
-            if are_others_told {
-                inner.post(own.other(), Parcel::Closed);
+            if are_others_notified {
+                inner.post(own.other(), Packet::Closed);
             }
         }
     }
@@ -212,7 +212,7 @@ impl Net {
         }
     }
 
-    fn send(&self, from: End, parcel: Parcel) {
+    fn send(&self, from: End, parcel: Packet) {
         self.inner.lock().post(from.other(), parcel);
     }
 
@@ -242,7 +242,7 @@ impl End {
 
 impl Inner {
     /// Sends something to `to`. It may be delayed, lost or duplicated.
-    fn post(&mut self, to: End, parcel: Parcel) {
+    fn post(&mut self, to: End, parcel: Packet) {
         let Some(connection) = self.connections.get(&to.connection).copied() else { return };
         let way = if to.is_client {
             (connection.server, connection.client)
@@ -253,14 +253,14 @@ impl Inner {
         if self.cut.contains(&way) || self.closed.contains(&connection.server) {
             self.lost += 1;
             // TCP never delivers bytes behind a gap.
-            if let (Parcel::Frame(_), Some(known)) = (&parcel, self.connections.get_mut(&to.connection)) {
+            if let (Packet::Frame(_), Some(known)) = (&parcel, self.connections.get_mut(&to.connection)) {
                 known.last_due[usize::from(to.is_client)] = u64::MAX;
             }
             return;
         }
         let weather = self.weather.get(&way).copied().unwrap_or(self.fair);
         // Messages about the connection itself are repeated until they arrive, as in TCP.
-        let is_frame = matches!(parcel, Parcel::Frame(_));
+        let is_frame = matches!(parcel, Packet::Frame(_));
         let jitter = self.chance.random_range(0..=weather.jitter_ms);
         let is_lost = is_frame && self.chance.random_bool(weather.loss);
         if connection.is_ordered {
@@ -285,39 +285,39 @@ impl Inner {
         // A proposal without a request id must not arrive twice, which TLS ensures in reality. Raft must tolerate
         // all other duplicates.
         let copy = match &parcel {
-            Parcel::Frame(frame) if frame.kind != Ok(Kind::Propose) => Some(frame.clone()),
+            Packet::Frame(frame) if frame.kind != Ok(Kind::Propose) => Some(frame.clone()),
             _ => None,
         };
         if let Some(frame) = copy
             && self.chance.random_bool(weather.twice)
         {
             let later = weather.delay_ms + self.chance.random_range(0..50 + weather.jitter_ms);
-            self.post_in(later, to, Parcel::Frame(frame));
+            self.post_in(later, to, Packet::Frame(frame));
         }
         self.post_in(weather.delay_ms + jitter, to, parcel);
     }
 
-    fn post_in(&mut self, ms: u64, to: End, parcel: Parcel) {
+    fn post_in(&mut self, ms: u64, to: End, parcel: Packet) {
         // At least one step later, so that the order in which peers run has no influence.
         let due = (clock::now() + ms.max(1), self.next);
         self.next += 1;
         self.under_way.insert(due, Due { to, parcel });
     }
 
-    fn arrive(&mut self, to: End, parcel: Parcel) {
+    fn arrive(&mut self, to: End, parcel: Packet) {
         let Some(connection) = self.connections.get(&to.connection).copied() else { return };
         match parcel {
-            Parcel::Open => {
+            Packet::Open => {
                 let (frames, queue) = unbounded_channel();
                 let arrived = Arrived { connection: to.connection, from: connection.client, frames: queue };
                 let taken = self.ports.get(&connection.server).is_some_and(|port| port.send(arrived).is_ok());
                 if taken {
                     self.ends.insert(to, frames);
                 } else {
-                    self.post(to.other(), Parcel::Closed);
+                    self.post(to.other(), Packet::Closed);
                 }
             }
-            Parcel::Frame(frame) => {
+            Packet::Frame(frame) => {
                 let number = frame.kind.map_or_else(|number| number, |kind| kind as u16);
                 let client = connection.client;
                 let server = connection.server;
@@ -326,11 +326,11 @@ impl Inner {
                 match self.ends.get(&to) {
                     Some(end) => drop(end.send(frame)),
                     // A restarted machine answers that it does not know the connection.
-                    None if self.ports.contains_key(&host) => self.post(to.other(), Parcel::Closed),
+                    None if self.ports.contains_key(&host) => self.post(to.other(), Packet::Closed),
                     None => {}
                 }
             }
-            Parcel::Closed => {
+            Packet::Closed => {
                 self.ends.remove(&to);
                 if !self.ends.contains_key(&to.other()) {
                     self.connections.remove(&to.connection);
@@ -380,7 +380,7 @@ impl Wire for SimWire {
                 };
                 inner.connections.insert(end.connection, connection);
                 inner.ends.insert(end, frames);
-                inner.post(end.other(), Parcel::Open);
+                inner.post(end.other(), Packet::Open);
                 end
             };
             tokio::spawn(carry(Arc::clone(&self.net), end, theirs, queue));
@@ -416,14 +416,14 @@ async fn carry(net: Arc<Net>, end: End, stream: DuplexStream, frames: UnboundedR
         () = take(&net, end, input) => {}
         () = put(output, frames) => {}
     }
-    net.send(end, Parcel::Closed);
+    net.send(end, Packet::Closed);
     net.forget(end);
 }
 
 async fn take(net: &Net, end: End, mut input: ReadHalf<DuplexStream>) {
     let bounds = Bounds { bytes_max: FRAME_BYTES_MAX, idle_max: TIMEOUT, stall_max: TIMEOUT };
     while let Ok(Some(frame)) = frame::read(&mut input, bounds).await {
-        net.send(end, Parcel::Frame(frame));
+        net.send(end, Packet::Frame(frame));
     }
 }
 
@@ -446,7 +446,7 @@ pub(crate) fn nothing_arrives_behind_a_gap() {
         net.inner.lock().ends.insert(client.other(), frames);
         let send = |req| {
             let frame = Frame { req, kind: Ok(Kind::Propose), is_answer: false, group: 0, body: Vec::new() };
-            net.send(client, Parcel::Frame(frame));
+            net.send(client, Packet::Frame(frame));
             clock::set_now(clock::now() + 10);
             net.deliver();
         };

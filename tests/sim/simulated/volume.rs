@@ -294,20 +294,20 @@ struct SimFile {
 }
 
 impl SimFile {
-    fn look<T>(&self, look: impl FnOnce(&Contents) -> io::Result<T>) -> io::Result<T> {
+    fn inspect<T>(&self, inspect: impl FnOnce(&Contents) -> io::Result<T>) -> io::Result<T> {
         let inner = self.medium.inner.lock();
-        look(inner.files.get(&self.path).ok_or(io::ErrorKind::NotFound)?)
+        inspect(inner.files.get(&self.path).ok_or(io::ErrorKind::NotFound)?)
     }
 }
 
 impl File for SimFile {
     fn len(&self) -> io::Result<u64> {
-        self.look(|contents| Ok(contents.current.len() as u64))
+        self.inspect(|contents| Ok(contents.current.len() as u64))
     }
 
     fn read_exact_at(&self, bytes: &mut [u8], offset: u64) -> io::Result<()> {
         let from = usize::try_from(offset).map_err(io::Error::other)?;
-        self.look(|contents| {
+        self.inspect(|contents| {
             let found = contents.current.get(from..from + bytes.len());
             bytes.copy_from_slice(found.ok_or(io::ErrorKind::UnexpectedEof)?);
             Ok(())
@@ -372,20 +372,20 @@ struct SimTree {
 }
 
 impl SimTree {
-    fn look<T: Default>(&self, look: impl FnOnce(&Rows) -> T) -> T {
+    fn inspect<T: Default>(&self, inspect: impl FnOnce(&Rows) -> T) -> T {
         let inner = self.medium.inner.lock();
         let rows = inner.databases.get(&self.dir).and_then(|stored| stored.current.get(&self.name));
-        rows.map(look).unwrap_or_default()
+        rows.map(inspect).unwrap_or_default()
     }
 }
 
 impl Tree for SimTree {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        Ok(self.look(|rows| rows.get(key).map(|value| Bytes::from(value.as_slice()))))
+        Ok(self.inspect(|rows| rows.get(key).map(|value| Bytes::from(value.as_slice()))))
     }
 
     fn range(&self, from: &[u8], to: Option<&[u8]>) -> Entries {
-        let entries: Vec<_> = self.look(|rows| {
+        let entries: Vec<_> = self.inspect(|rows| {
             let entries =
                 rows.range(from.to_vec()..).take_while(|(key, _)| to.is_none_or(|to| key.as_slice() < to));
             entries

@@ -329,7 +329,7 @@ impl Api {
 
     /// An error breaks the connection.
     async fn launch(&self, request: Request<Full<Bytes>>, mut asked: Parameters) -> io::Result<Answer> {
-        let turn = self.launching.lock().await;
+        let launch_permit = self.launching.lock().await;
         if take(&mut self.state().faults.throttled) {
             return Ok(refusal(503, "RequestLimitExceeded", "Request limit exceeded."));
         }
@@ -347,7 +347,7 @@ impl Api {
             Some((_, Some(answer))) => answer,
             _ => self.launch_new(request, token, asked).await,
         };
-        drop(turn);
+        drop(launch_permit);
         if answer.0.is_success() && take(&mut self.state().faults.unanswered) {
             if self.state().faults.silent {
                 std::future::pending::<()>().await;

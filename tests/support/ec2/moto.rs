@@ -49,13 +49,14 @@ impl Moto {
             .unwrap();
         let mut moto = Moto { process, port: 0 };
         let mut lines = BufReader::new(moto.process.stderr.take().unwrap()).lines();
-        let mut said = Vec::new();
+        let mut stderr_lines = Vec::new();
         while moto.port == 0 {
-            let line = lines.next().unwrap_or_else(|| panic!("moto did not start: {said:#?}")).unwrap();
+            let line =
+                lines.next().unwrap_or_else(|| panic!("moto did not start: {stderr_lines:#?}")).unwrap();
             if let Some((_, port)) = line.split_once("Running on http://127.0.0.1:") {
                 moto.port = port.trim().parse().unwrap();
             }
-            said.push(line);
+            stderr_lines.push(line);
         }
         // It logs every request.
         std::thread::spawn(move || lines.for_each(drop));

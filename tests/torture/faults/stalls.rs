@@ -28,10 +28,10 @@ pub(super) async fn starve(plane: &mut Plane, rng: &mut StdRng) {
         choose(plane, rng, &format!("starves for {time:.1?}, up to {wait_ms_max} ms at a time")).await;
     let end = Instant::now() + time;
     // For each peer: whether it is stopped, and when that changes.
-    let mut turns: Vec<(usize, bool, Instant)> =
+    let mut toggles: Vec<(usize, bool, Instant)> =
         places.iter().map(|place| (*place, false, Instant::now())).collect();
     while let Some((place, is_stopped, next)) =
-        turns.iter_mut().min_by_key(|turn| turn.2).filter(|turn| turn.2 < end)
+        toggles.iter_mut().min_by_key(|toggle| toggle.2).filter(|toggle| toggle.2 < end)
     {
         sleep(next.saturating_duration_since(Instant::now())).await;
         let ms = if *is_stopped {

@@ -46,14 +46,14 @@ impl Fleet {
 pub(crate) async fn apply(plane: &Plane, documents: Vec<Value>) {
     let documents = Value::Array(documents);
     until("documents to be applied", STARTING, async || {
-        let mut said = Vec::new();
+        let mut answers = Vec::new();
         for place in plane.places() {
             match plane.ask(place, Method::POST, "apply", Some(&documents)).await {
                 crate::client::Answer::Done(_) => return Ok(()),
-                other => said.push(other),
+                other => answers.push(other),
             }
         }
-        Err(said)
+        Err(answers)
     })
     .await;
 }

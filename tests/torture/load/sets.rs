@@ -18,13 +18,13 @@ use crate::plane::Plane;
 
 /// The clients that add elements.
 pub(crate) struct Sets {
-    said: Arc<Mutex<Said>>,
+    answers: Arc<Mutex<Answers>>,
     clients: Vec<JoinHandle<()>>,
 }
 
 /// The names, grouped by the answers to their creation.
 #[derive(Default)]
-struct Said {
+struct Answers {
     added: BTreeSet<String>,
     unknown: BTreeSet<String>,
     not_added: BTreeSet<String>,
@@ -34,14 +34,14 @@ struct Said {
 impl Sets {
     /// Starts `count` clients.
     pub(crate) fn start(front: &Arc<Front>, count: usize, seed: u64, stop: &Stop) -> Sets {
-        let said = Arc::new(Mutex::new(Said::default()));
+        let answers = Arc::new(Mutex::new(Answers::default()));
         let clients = (0..count).map(|number| {
             let client = Client::new(front, number);
-            let said = Arc::clone(&said);
+            let answers = Arc::clone(&answers);
             let stop = stop.clone();
-            tokio::spawn(run(client, said, stop, number, StdRng::seed_from_u64(seed ^ 77 ^ number as u64)))
+            tokio::spawn(run(client, answers, stop, number, StdRng::seed_from_u64(seed ^ 77 ^ number as u64)))
         });
-        Sets { clients: clients.collect(), said }
+        Sets { clients: clients.collect(), answers }
     }
 
     /// Waits until all clients have ended, and compares the answers with the content of each peer. At this time,
@@ -50,11 +50,11 @@ impl Sets {
         for client in self.clients {
             client.await.unwrap();
         }
-        let said = std::mem::take(&mut *self.said.lock());
+        let answers = std::mem::take(&mut *self.answers.lock());
         let mut judged = Judged {
-            operations: (said.added.len() + said.unknown.len() + said.not_added.len()) as u64,
-            unknown: said.unknown.len() as u64,
-            violations: said.broken,
+            operations: (answers.added.len() + answers.unknown.len() + answers.not_added.len()) as u64,
+            unknown: answers.unknown.len() as u64,
+            violations: answers.broken,
         };
         // A request whose client gave up waiting may still be committed during this check.
         let settled =
@@ -77,23 +77,25 @@ impl Sets {
                     continue;
                 }
             };
-            let lost: Vec<&String> = said.added.difference(&there).collect();
+            let lost: Vec<&String> = answers.added.difference(&there).collect();
             if !lost.is_empty() {
                 judged.violations.push(format!(
                     "{name} lost {} of {} acknowledged writes: {:?}",
                     lost.len(),
-                    said.added.len(),
+                    answers.added.len(),
                     &lost[..lost.len().min(5)]
                 ));
             }
-            let risen: Vec<&String> = said.not_added.intersection(&there).collect();
+            let risen: Vec<&String> = answers.not_added.intersection(&there).collect();
             if !risen.is_empty() {
                 judged.violations.push(format!("{name} has what was said not to have happened: {risen:?}"));
             }
             let strange: Vec<&String> = there
                 .iter()
                 .filter(|name| {
-                    ![&said.added, &said.unknown, &said.not_added].iter().any(|set| set.contains(*name))
+                    ![&answers.added, &answers.unknown, &answers.not_added]
+                        .iter()
+                        .any(|set| set.contains(*name))
                 })
                 .collect();
             if !strange.is_empty() {
@@ -112,7 +114,7 @@ impl Sets {
     }
 }
 
-impl Said {
+impl Answers {
     fn take(&mut self, name: String, answer: Answer) {
         match answer {
             Answer::Done(_) => drop(self.added.insert(name)),
@@ -125,13 +127,13 @@ impl Said {
     }
 }
 
-async fn run(mut client: Client, said: Arc<Mutex<Said>>, stop: Stop, number: usize, mut rng: StdRng) {
+async fn run(mut client: Client, answers: Arc<Mutex<Answers>>, stop: Stop, number: usize, mut rng: StdRng) {
     let mut count = 0;
     while !stop.is_asked() {
         count += 1;
         let name = format!("set-{number}-{count:06}");
         let answer = client.send(Method::POST, "clusters", Some(&json!({"name": name})), &[]).await;
-        said.lock().take(name, answer);
+        answers.lock().take(name, answer);
         tokio::time::sleep(Duration::from_millis(rng.random_range(5..40))).await;
     }
 }

@@ -38,13 +38,13 @@ const SESSION_OVER: &str = "the session is over";
 
 /// The clients that start tasks.
 pub(crate) struct Tasks {
-    asked: Arc<Mutex<Vec<Asked>>>,
+    asked: Arc<Mutex<Vec<RequestedRun>>>,
     clients: Vec<JoinHandle<()>>,
 }
 
 /// A requested task. If its executor dies, it may be repeated or not.
 #[derive(Clone, Debug)]
-struct Asked {
+struct RequestedRun {
     token: String,
     may_repeat: bool,
     /// Some scripts fail, so that a result that was only guessed is found.
@@ -126,7 +126,7 @@ impl Tasks {
                 Some("lost") => effects.lost += 1,
                 _ => effects.ended_otherwise += 1,
             }
-            effects.look_at_losses(plane, &places, task);
+            effects.check_lost_attempts(plane, &places, task);
         }
         if !ledger.is_empty() {
             effects.judged.violations.push(format!("effects that nobody asked for: {ledger:?}"));
@@ -135,7 +135,7 @@ impl Tasks {
     }
 }
 
-impl Asked {
+impl RequestedRun {
     fn has_true_result(&self, task: &Value) -> bool {
         task["state"] == (if self.exit_code == 0 { "succeeded" } else { "failed" })
             && task["exit_code"] == self.exit_code
@@ -143,7 +143,7 @@ impl Asked {
 }
 
 /// Checks one task. `marks` contains the starts and ends that its scripts have recorded, in order.
-fn judge(asked: &Asked, task: Option<&Value>, marks: &str, is_strict: bool) -> Option<String> {
+fn judge(asked: &RequestedRun, task: Option<&Value>, marks: &str, is_strict: bool) -> Option<String> {
     let begun = marks.matches('B').count();
     let ended = marks.matches('E').count();
     if asked.never && begun > 0 {
@@ -170,7 +170,7 @@ fn judge(asked: &Asked, task: Option<&Value>, marks: &str, is_strict: bool) -> O
 
 impl Effects {
     /// For each lost attempt: checks whether its executor was disturbed, and measures how long it took until the next attempt.
-    fn look_at_losses(&mut self, plane: &Plane, places: &BTreeMap<u64, usize>, task: &Value) {
+    fn check_lost_attempts(&mut self, plane: &Plane, places: &BTreeMap<u64, usize>, task: &Value) {
         let mut attempts = task["history"].as_array().cloned().unwrap_or_default();
         let of = |attempt: &Value| {
             let at = |field: &str| attempt[field].as_str()?.parse::<jiff::Timestamp>().ok();
@@ -234,7 +234,7 @@ async fn places_by_id(plane: &Plane) -> BTreeMap<u64, usize> {
 }
 
 /// The task of each run, after it has ended.
-async fn ended_tasks(plane: &Plane, asked: &[Asked], judged: &mut Judged) -> BTreeMap<u64, Value> {
+async fn ended_tasks(plane: &Plane, asked: &[RequestedRun], judged: &mut Judged) -> BTreeMap<u64, Value> {
     let began = Instant::now();
     let mut tasks = BTreeMap::new();
     for run in asked.iter().filter_map(|asked| asked.run) {
@@ -258,7 +258,7 @@ async fn ended_tasks(plane: &Plane, asked: &[Asked], judged: &mut Judged) -> BTr
 
 async fn run(
     mut client: Client,
-    asked: Arc<Mutex<Vec<Asked>>>,
+    asked: Arc<Mutex<Vec<RequestedRun>>>,
     stop: Stop,
     client_number: usize,
     nodes: usize,
@@ -274,7 +274,7 @@ async fn run(
         // Some outlast a lease.
         let tenths = if rng.random_ratio(1, 8) { rng.random_range(20..80) } else { rng.random_range(1..9) };
         let args = json!([token, format!("{}.{}", tenths / 10, tenths % 10), exit_code.to_string()]);
-        let mut one = Asked { token: token.clone(), may_repeat, exit_code, run: None, never: true };
+        let mut one = RequestedRun { token: token.clone(), may_repeat, exit_code, run: None, never: true };
         let body = if may_repeat {
             let action = json!({
                 "type": "command", "script": SCRIPT, "args": args, "timeout": timeout, "on_executor_loss": "retry",

@@ -90,7 +90,7 @@ impl GroupWorld {
         }
         let has_calls = plan.hosts.values().any(|planned| !planned.calls.is_empty());
         if has_calls && std::mem::take(&mut self.loses_leader) {
-            self.world.tell("* the leader fails before its calls".to_string());
+            self.world.add_to_story("* the leader fails before its calls".to_string());
             return self.world.plane.change_leader();
         }
         for host in planner::in_call_order(&hosts) {
@@ -172,7 +172,7 @@ impl GroupWorld {
 
     /// Judges a call, and carries it out as AWS would.
     fn call(&mut self, call: &Call, want: Want) -> Result<(), &'static str> {
-        self.world.tell(format!("rscaler calls {call:?} for {want:?}"));
+        self.world.add_to_story(format!("rscaler calls {call:?} for {want:?}"));
         let verdict = self.judge_call(call, want);
         self.world.note(verdict);
         let now = self.world.site.now;

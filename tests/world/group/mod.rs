@@ -50,7 +50,7 @@ impl GroupWorld {
             final_load: 0,
         };
         let mut world = World::new(&without_machines, level, is_twin);
-        world.tell(format!("{:?}", scenario.settings));
+        world.add_to_story(format!("{:?}", scenario.settings));
         world.configure();
         world.site.balancers = vec![Balancer::default(); 2];
         let site = GroupWorld { world, group: Group::new(scenario.settings), loses_leader: false };
@@ -79,7 +79,7 @@ impl GroupWorld {
 
     /// People repair all instances, terminate the detached ones, and repeat a release that has failed or is unconfirmed. Then the group must become what its owner has set.
     fn settle(&mut self) {
-        self.world.tell("* people repair the instances and the image".to_string());
+        self.world.add_to_story("* people repair the instances and the image".to_string());
         self.group.has_bad_image = false;
         for member in &mut self.group.members {
             member.broken_until = 0;
@@ -141,7 +141,7 @@ impl GroupWorld {
         let Some(position) = position.checked_rem(members.len()) else { return };
         let member = members.swap_remove(position);
         let id = member.id.clone();
-        self.world.tell(format!("* {event:?} {id}"));
+        self.world.add_to_story(format!("* {event:?} {id}"));
         // A person who removes a cordoned instance means to shrink the group.
         let is_cordoned = self.world.orders.cordons.contains_key(&id);
         match event {

@@ -11,11 +11,11 @@ use crate::Seconds;
 use crate::story::is_verbose;
 
 /// These limits are a trigger's `for` and `group_wait`, and the intervals of its reading and its evaluation.
-const DEAD_HOST_TOLD_WITHIN: Seconds = 190;
-const CHECK_TOLD_WITHIN: Seconds = 300;
-const WARNING_TOLD_WITHIN: Seconds = 480;
+const DEAD_HOST_NOTIFIED_WITHIN: Seconds = 190;
+const CHECK_NOTIFIED_WITHIN: Seconds = 300;
+const WARNING_NOTIFIED_WITHIN: Seconds = 480;
 /// How long the end of an outage may take to reach a receiver.
-pub(super) const END_TOLD_WITHIN: Seconds = 150;
+pub(super) const END_NOTIFIED_WITHIN: Seconds = 150;
 /// How soon a pager whose key was corrected is up to date.
 const CORRECTED_WITHIN: Seconds = 30;
 /// A site that works for its reader is probed by the other peers this often.
@@ -65,7 +65,7 @@ pub(super) struct Message {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Rule {
-    TellsEveryOutage,
+    NotifiesEveryOutage,
     ReportsNothingHealthy,
     LastWordIsTrue,
     MuteHolds,
@@ -174,7 +174,7 @@ impl Oracle {
     }
 
     fn is_recent(&self, outage: &Outage, now: Seconds) -> bool {
-        self.outages.get(outage).is_some_and(|(_, period)| now - period.last <= END_TOLD_WITHIN)
+        self.outages.get(outage).is_some_and(|(_, period)| now - period.last <= END_NOTIFIED_WITHIN)
     }
 
     fn awaits_retry(&self, receiver: Destination, now: Seconds) -> bool {
@@ -192,11 +192,11 @@ impl Oracle {
         for (outage, (urgency, period)) in &self.outages {
             let limit = match (*urgency, receiver) {
                 (Urgency::Critical(limit), _) | (Urgency::Page(limit), Destination::Pager) => limit,
-                (Urgency::Warning, Destination::Chat) => WARNING_TOLD_WITHIN,
+                (Urgency::Warning, Destination::Chat) => WARNING_NOTIFIED_WITHIN,
                 _ => continue,
             };
             if period.last == now && now - period.first >= limit && !believed.contains(&outage) {
-                return Some((Rule::TellsEveryOutage, outage));
+                return Some((Rule::NotifiesEveryOutage, outage));
             }
         }
         believed
@@ -215,7 +215,7 @@ fn outages(fleet: &Fleet) -> BTreeMap<Outage, Urgency> {
         all.insert(Outage::new("rscaler.needs-care", ""), urgency);
     }
     if fleet.failed_probes_in_ten > 5 {
-        all.insert(Outage::new("shop", ""), Urgency::Critical(CHECK_TOLD_WITHIN));
+        all.insert(Outage::new("shop", ""), Urgency::Critical(CHECK_NOTIFIED_WITHIN));
     } else if routes == 0 {
         all.insert(Outage::new("shop", ""), Urgency::Optional);
     }
@@ -223,12 +223,12 @@ fn outages(fleet: &Fleet) -> BTreeMap<Outage, Urgency> {
     let errors = answers.clone().filter(|answer| matches!(answer, Answer::Error(_))).count();
     if errors > answers.filter(|answer| *answer == Answer::Success).count() {
         all.entry(Outage::new("shop", ""))
-            .or_insert(Urgency::Critical(CHECK_TOLD_WITHIN + CROSS_CHECK_PAUSE));
+            .or_insert(Urgency::Critical(CHECK_NOTIFIED_WITHIN + CROSS_CHECK_PAUSE));
     } else if errors > 0 {
         all.entry(Outage::new("rscaler.needs-care", "")).or_insert(Urgency::Warning);
     }
     if fleet.database_failed.is_some() {
-        all.insert(Outage::new("database", BASTION), Urgency::Critical(CHECK_TOLD_WITHIN));
+        all.insert(Outage::new("database", BASTION), Urgency::Critical(CHECK_NOTIFIED_WITHIN));
     }
     // It is true, and it is the only alert if the database returns before its own has fired. The count of pages judges the rest.
     if fleet.is_queue_long() {
@@ -237,16 +237,16 @@ fn outages(fleet: &Fleet) -> BTreeMap<Outage, Urgency> {
     // If a host has returned before its alert could fire, nothing else explains the run that has missed it.
     let may_miss_host = routes < PEERS.len() || fleet.hosts.values().any(|host| host.is_dead);
     if fleet.has_schedule && fleet.is_script_broken {
-        all.insert(Outage::new("sync", ""), Urgency::Page(DEAD_HOST_TOLD_WITHIN));
+        all.insert(Outage::new("sync", ""), Urgency::Page(DEAD_HOST_NOTIFIED_WITHIN));
     } else if fleet.has_schedule && may_miss_host {
         all.insert(Outage::new("sync", ""), Urgency::Optional);
     }
     for (name, host) in fleet.hosts.iter().filter(|(_, host)| host.restarting_since.is_none()) {
         for (watcher, urgency, applies) in [
             ("host-down", Urgency::Optional, routes == 0),
-            ("host-down", Urgency::Critical(DEAD_HOST_TOLD_WITHIN), host.is_dead),
+            ("host-down", Urgency::Critical(DEAD_HOST_NOTIFIED_WITHIN), host.is_dead),
             ("raid", Urgency::Warning, host.raid == Plugin::Warning),
-            ("raid", Urgency::Critical(CHECK_TOLD_WITHIN), host.raid == Plugin::Critical),
+            ("raid", Urgency::Critical(CHECK_NOTIFIED_WITHIN), host.raid == Plugin::Critical),
             ("disk-filling", Urgency::Warning, host.disk != Disk::Unmounted),
             ("linux", Urgency::Optional, host.disk == Disk::Hanging),
             ("linux", Urgency::Warning, host.has_invalid_text_file),

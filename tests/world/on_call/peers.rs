@@ -62,8 +62,8 @@ impl Peers {
         self.log.apply(command).unwrap()
     }
 
-    pub(super) fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
-        self.handle.read(look)
+    pub(super) fn read<T>(&self, read_state: impl FnOnce(&State) -> T) -> T {
+        self.handle.read(read_state)
     }
 
     pub(super) fn tick(&self, now: Seconds) {

@@ -6,7 +6,7 @@ use rand::{Rng, SeedableRng};
 use super::fleet::Destination::{self, Chat, Pager};
 use super::fleet::Event::{self, *};
 use super::fleet::{BASTION, Fleet, Plugin};
-use super::oracle::{END_TOLD_WITHIN, Message, Oracle, Outage, Rule};
+use super::oracle::{END_NOTIFIED_WITHIN, Message, Oracle, Outage, Rule};
 use super::peers::PEERS;
 use super::{INTERVAL, play};
 use crate::Seconds;
@@ -287,7 +287,7 @@ fn outages_reach_people_although_routes_fail() {
 }
 
 fn first_violation(oracle: &mut Oracle, fleet: &mut Fleet) -> Option<Rule> {
-    (0..2 * END_TOLD_WITHIN / INTERVAL).find_map(|_| {
+    (0..2 * END_NOTIFIED_WITHIN / INTERVAL).find_map(|_| {
         fleet.now += INTERVAL;
         oracle.watch(fleet).err().map(|violation| violation.rule)
     })
@@ -309,7 +309,7 @@ fn the_oracle_finds_a_false_page_a_missing_one_and_a_missing_recovery() {
     assert_eq!(oracle.accept(0, host_is_down(Pager)).unwrap_err().rule, Rule::ReportsNothingHealthy);
     fleet.change(Die("web01"));
     for receiver in [Pager, Chat] {
-        assert_eq!(first_violation(&mut oracle, &mut fleet), Some(Rule::TellsEveryOutage));
+        assert_eq!(first_violation(&mut oracle, &mut fleet), Some(Rule::NotifiesEveryOutage));
         oracle.accept(fleet.now, host_is_down(receiver)).unwrap();
     }
     assert_eq!(first_violation(&mut oracle, &mut fleet), None);

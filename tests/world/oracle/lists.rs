@@ -46,10 +46,10 @@ impl Oracle {
         if cordon.is_some_and(|time| time.start + REACTION <= site.now) {
             return Err(Violation::new(Rule::ListsNoCordonedHost, format!("{added} is cordoned")));
         }
-        let evidence = self.evidence_of(added);
-        let has_passed = evidence.was_ever_good
-            || site.machine(added).is_some_and(|machine| self.has_ever_passed(machine));
-        let is_known_to_fail = !has_passed || evidence.idle_errors_in_row >= REACTION_READINGS;
+        let history = self.history_of(added);
+        let has_passed =
+            history.was_ever_good || site.machine(added).is_some_and(|machine| self.has_ever_passed(machine));
+        let is_known_to_fail = !has_passed || history.idle_errors_in_row >= REACTION_READINGS;
         if !is_known_to_fail || !self.is_evidently_broken(site, added) {
             return Ok(());
         }
@@ -88,7 +88,7 @@ impl Oracle {
             let detail = format!("{address} works, and leaves only {list:?}");
             return Err(Violation::new(Rule::KeepsAWorkingHostListed, detail));
         }
-        if self.evidence_of(address).good_in_row >= REACTION_READINGS && !self.was_in_batch(site, dropped) {
+        if self.history_of(address).good_in_row >= REACTION_READINGS && !self.was_in_batch(site, dropped) {
             let detail = format!("without {address}, {served} requests succeed instead of {possible}");
             return Err(Violation::new(Rule::KeepsNeededHostsListed, detail));
         }

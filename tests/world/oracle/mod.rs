@@ -78,7 +78,7 @@ struct ReadingHistory {
 
 pub(crate) struct Oracle {
     setup: Setup,
-    evidence: BTreeMap<Address, ReadingHistory>,
+    history: BTreeMap<Address, ReadingHistory>,
     /// The last reading of each address that has reached rscaler since its last successful evaluation.
     unevaluated: BTreeMap<Address, Reading>,
     /// For each recent second, the load that the policy could measure. Requests to an empty list or a dead address reach no host.
@@ -109,7 +109,7 @@ impl Oracle {
     pub(crate) fn new(setup: Setup) -> Oracle {
         Oracle {
             setup,
-            evidence: BTreeMap::new(),
+            history: BTreeMap::new(),
             unevaluated: BTreeMap::new(),
             measurable: VecDeque::new(),
             known_load: 0,
@@ -139,7 +139,7 @@ impl Oracle {
                 self.present_at.remove(address);
                 let verdict = self.judge_deletion(site, site.machine(address).unwrap());
                 self.unevaluated.remove(address);
-                self.evidence.insert(
+                self.history.insert(
                     address.clone(),
                     ReadingHistory { bad_in_row: REACTION_READINGS, ..ReadingHistory::default() },
                 );
@@ -187,29 +187,29 @@ impl Oracle {
     /// An evaluation also sees the readings that came before a failed one, unless newer ones have replaced them.
     pub(crate) fn note_evaluation(&mut self, site: &Site) {
         for (address, reading) in std::mem::take(&mut self.unevaluated) {
-            self.add_evidence(site, address, reading);
+            self.add_to_history(site, address, reading);
         }
     }
 
-    fn add_evidence(&mut self, site: &Site, address: Address, reading: Reading) {
+    fn add_to_history(&mut self, site: &Site, address: Address, reading: Reading) {
         let has_idle_errors = reading == Reading::Unhealthy && !site.is_listed(&address);
-        let evidence = self.evidence.entry(address).or_default();
+        let history = self.history.entry(address).or_default();
         if reading == Reading::Healthy || reading == Reading::Unhealthy && self.setup.health_check.is_none() {
-            *evidence = ReadingHistory {
-                good_in_row: evidence.good_in_row + 1,
+            *history = ReadingHistory {
+                good_in_row: history.good_in_row + 1,
                 was_ever_good: true,
                 ..ReadingHistory::default()
             };
         } else {
-            evidence.good_in_row = 0;
-            evidence.bad_in_row += 1;
-            evidence.idle_errors_in_row = if has_idle_errors { evidence.idle_errors_in_row + 1 } else { 0 };
+            history.good_in_row = 0;
+            history.bad_in_row += 1;
+            history.idle_errors_in_row = if has_idle_errors { history.idle_errors_in_row + 1 } else { 0 };
         }
     }
 
     /// A pool gives the same address to a new machine.
     pub(crate) fn note_launch(&mut self, address: &str) {
-        self.evidence.remove(address);
+        self.history.remove(address);
     }
 
     pub(crate) fn note_backup(&mut self, site: &Site, orders: &Orders) {
@@ -228,7 +228,7 @@ impl Oracle {
             return;
         }
         for machine in &site.machines {
-            self.evidence.entry(machine.address.clone()).and_modify(|evidence| evidence.bad_in_row = 0);
+            self.history.entry(machine.address.clone()).and_modify(|history| history.bad_in_row = 0);
         }
     }
 
@@ -238,19 +238,19 @@ impl Oracle {
     }
 
     fn was_ever_good(&self, address: &str) -> bool {
-        self.evidence_of(address).was_ever_good
+        self.history_of(address).was_ever_good
     }
 
-    fn evidence_of(&self, address: &str) -> ReadingHistory {
-        self.evidence.get(address).copied().unwrap_or_default()
+    fn history_of(&self, address: &str) -> ReadingHistory {
+        self.history.get(address).copied().unwrap_or_default()
     }
 
     /// Whether nothing serves at this address, and rscaler could know that.
     fn is_evidently_broken(&self, site: &Site, address: &str) -> bool {
-        let evidence = self.evidence_of(address);
-        let is_untried = !evidence.was_ever_good && self.setup.health_check.is_some();
+        let history = self.history_of(address);
+        let is_untried = !history.was_ever_good && self.setup.health_check.is_some();
         let readings = if is_untried { 2 } else { REACTION_READINGS };
-        evidence.bad_in_row >= readings && !site.machine(address).is_some_and(Machine::works)
+        history.bad_in_row >= readings && !site.machine(address).is_some_and(Machine::works)
     }
 
     /// Whether the machine works, and no recent order or removal keeps it out of service.

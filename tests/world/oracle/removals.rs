@@ -7,9 +7,9 @@ impl Oracle {
     /// The choice is judged when the removal begins, because the site may change while the machine drains.
     pub(super) fn judge_removal(&self, site: &Site, machine: &Machine) -> Verdict {
         let address = &machine.address;
-        let evidence = self.evidence_of(address);
-        let is_only_overloaded = evidence.was_ever_good && site.now < machine.overloaded_until;
-        let is_shown_to_work = evidence.good_in_row >= 2 || is_only_overloaded;
+        let history = self.history_of(address);
+        let is_only_overloaded = history.was_ever_good && site.now < machine.overloaded_until;
+        let is_shown_to_work = history.good_in_row >= 2 || is_only_overloaded;
         if !(machine.works() && machine.is_set_up && is_shown_to_work) {
             return Ok(());
         }

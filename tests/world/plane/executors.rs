@@ -225,7 +225,7 @@ impl World {
             }
             None => self.site.new_address(),
         };
-        self.tell(format!("rscaler launches {host} at {address}: {:?}", self.site.new_machines));
+        self.add_to_story(format!("rscaler launches {host} at {address}: {:?}", self.site.new_machines));
         self.oracle.note_launch(&address);
         let machine = self.site.launch(host.as_str(), address);
         machine.token = token;

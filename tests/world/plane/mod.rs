@@ -111,8 +111,8 @@ impl Plane {
         self.log.apply(command)
     }
 
-    pub(crate) fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
-        self.handle.read(look)
+    pub(crate) fn read<T>(&self, read_state: impl FnOnce(&State) -> T) -> T {
+        self.handle.read(read_state)
     }
 
     pub(crate) fn tick(&self, now: Seconds) {

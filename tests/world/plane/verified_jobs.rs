@@ -53,7 +53,7 @@ impl World {
         if !is_late && !matches!(status, Status::Passed | Status::Failed(_)) {
             return None;
         }
-        self.tell(format!("`verify` ends on {}: {status:?}", task.node.as_ref().unwrap()));
+        self.add_to_story(format!("`verify` ends on {}: {status:?}", task.node.as_ref().unwrap()));
         Some(if status == Status::Passed { EndingResult::Succeeded } else { EndingResult::Failed })
     }
 }

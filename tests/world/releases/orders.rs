@@ -34,7 +34,7 @@ impl World {
             .any(|machine| machine.version == self.orders.release.version && machine.requests > 0.0)
             && let Some(order) = self.orders.once_served.take()
         {
-            self.tell(format!("* {order:?}"));
+            self.add_to_story(format!("* {order:?}"));
             self.give_order(order);
         }
     }
@@ -75,7 +75,7 @@ impl World {
             Ok(Reply::Run(run)) => {
                 self.orders.release = Release { version, open_run: Some(run), ..Release::default() }
             }
-            refusal => self.tell(format!("version {version} is refused: {refusal:?}")),
+            refusal => self.add_to_story(format!("version {version} is refused: {refusal:?}")),
         }
     }
 
@@ -98,8 +98,9 @@ impl World {
         self.plane.read(|state| {
             ["release", "hotfix"].into_iter().find(|job| {
                 state.nodes_of(&web()).any(|host| {
-                    let doubt = releases::unconfirmed(state, host, &name(job));
-                    doubt.is_some_and(|reason| !matches!(reason, releases::Unconfirmed::Changing(_)))
+                    let why_unconfirmed = releases::unconfirmed(state, host, &name(job));
+                    why_unconfirmed
+                        .is_some_and(|reason| !matches!(reason, releases::Unconfirmed::Changing(_)))
                 })
             })
         })

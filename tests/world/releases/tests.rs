@@ -85,7 +85,7 @@ fn neither_an_older_release_nor_its_rollback_overwrites_a_hotfix() {
 }
 
 #[test]
-fn people_are_told_of_a_script_that_may_have_gone_back_too_far() {
+fn people_are_notified_of_a_script_that_may_have_gone_back_too_far() {
     assert_eq!(installations(Undo::Script, &[(0, Release(Good)), (90, Release(Missing))]), [1, 1, 0, 2, 2]);
 }
 

@@ -176,7 +176,7 @@ fn the_cluster_is_the_first_innermost_group() {
     let imported = home.import("ansible-inventory hosts");
     assert_eq!(imported.get("node", "lone")["cluster"], "ungrouped");
     assert_eq!(imported.get("node", "web01")["cluster"], "web");
-    imported.assert_says(&["web01: it is in several groups", "no user is named, so your own user"]);
+    imported.assert_printed(&["web01: it is in several groups", "no user is named, so your own user"]);
 }
 
 #[test]
@@ -204,7 +204,7 @@ fn passwords_are_named_but_not_printed() {
         imported.profile_of("db1")["sudo_password"],
         "other vaults"
     );
-    imported.assert_says(&[
+    imported.assert_printed(&[
         "label db_pass, label url: it may be a secret",
         "vault.yml: it is encrypted",
         "root: this variable is not imported as a label",
@@ -231,7 +231,7 @@ fn connections_follow_templates_and_options_of_ssh() {
     assert_eq!(imported.names("node"), ["gate", "app", "edge", "far"]);
     assert_eq!(imported.route("app"), "ops@app.example.org:22 via old@10.0.0.1:22");
     assert_eq!(imported.route("far"), "ops@far:22 via jump@edge:2022");
-    imported.assert_says(&[
+    imported.assert_printed(&[
         "clever: ansible_host of hosts:4: it has a template",
         "selfish: ansible_host of hosts:5: its template refers to itself",
         "windows: its connection is `winrm`",
@@ -250,7 +250,7 @@ fn dynamic_inventories_are_not_run() {
     std::fs::set_permissions(home.path("all/script"), std::fs::Permissions::from_mode(0o755)).unwrap();
     let imported = home.import("ansible-inventory all");
     assert_eq!(imported.names("node"), ["web01"]);
-    imported.assert_says(&["all/cloud.yml, all/script: a dynamic inventory is not run"]);
+    imported.assert_printed(&["all/cloud.yml, all/script: a dynamic inventory is not run"]);
     assert!(!home.path("ran").exists());
 }
 
@@ -280,7 +280,7 @@ fn mistakes_and_excess_are_named_with_their_line() {
         (&format!("web: {}", "[".repeat(1 << 20)), "hosts:1: it is nested more than 100 deep"),
         ("{\"_meta\": {\"hostvars\": {}}}", "add `--yaml`"),
     ] {
-        let said = home.write("hosts", inventory).refusal("ansible-inventory hosts");
-        assert!(said.contains(why) && !said.contains("hunter2"), "{why}: {said}");
+        let printed = home.write("hosts", inventory).refusal("ansible-inventory hosts");
+        assert!(printed.contains(why) && !printed.contains("hunter2"), "{why}: {printed}");
     }
 }

@@ -31,7 +31,7 @@ fn a_list_has_an_address_on_each_line() {
             "db01 ops@10.0.0.3:22",
         ]
     );
-    imported.assert_says(&[
+    imported.assert_printed(&[
         "node fd00::1 is now named fd00--1",
         "list:9: this name stands for the local machine",
         "list:10: server is listed already, at list:4",
@@ -109,14 +109,14 @@ fn an_address_is_never_guessed_in_silence() {
     let imported = home.import("hosts hosts.csv --user ops");
     assert_eq!(imported.names("node"), ["a", "b", "e"]);
     assert_eq!([imported.route("a"), imported.route("b")], ["ops@10.0.0.1:22", "ops@fd00::1:22"]);
-    imported.assert_says(&[
+    imported.assert_printed(&[
         "c: hostname: a host name or an IP address is needed",
         "hosts.csv:6: it has no address",
         "e: it has no `Primary IP`, so its address comes from `Address`",
     ]);
 
     let imported = home.write("hosts.csv", "Name,LAN\na,10.0.0.1\n").import("hosts hosts.csv");
-    imported.assert_says(&["column `LAN`: it has IP addresses, but becomes a label"]);
+    imported.assert_printed(&["column `LAN`: it has IP addresses, but becomes a label"]);
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn a_wrong_row_is_left_out_alone_and_passwords_stay_hidden() {
     assert_eq!(imported.get("node", "gate")["labels"], json!({"role": "gate", "old": "true"}));
     assert_eq!(imported.source("web01", "password"), "# asks for `password` of hosts.csv:2");
     imported.assert_hides("hunter2");
-    imported.assert_says(&[
+    imported.assert_printed(&[
         "hosts.csv:5: it has more cells than the header",
         "hosts.csv:6: it has no address",
         "web03: its jump host unknown has no user",
@@ -151,7 +151,7 @@ fn a_wrong_row_is_left_out_alone_and_passwords_stay_hidden() {
         ("host,notes\na,\"rack 1\nb,\"rack 2\nc,x\n", "hosts.csv:2: a quote is not closed"),
         ("host,port,Port\na,1,2\n", "two columns are named `Port`"),
     ] {
-        let said = home.write("hosts.csv", table).refusal("hosts hosts.csv");
-        assert!(said.contains(why), "{said}");
+        let printed = home.write("hosts.csv", table).refusal("hosts hosts.csv");
+        assert!(printed.contains(why), "{printed}");
     }
 }

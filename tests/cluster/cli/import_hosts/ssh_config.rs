@@ -73,7 +73,7 @@ fn hosts_get_the_values_that_openssh_gives_them() {
     }
     assert_eq!(imported.route("db01"), "dba@db01:5022");
     assert_eq!(imported.route("db02"), "by-hostname@db02.internal:2300");
-    imported.assert_says(&[
+    imported.assert_printed(&[
         "web*: a pattern names no host",
         "ForwardAgent: this option is not imported",
         "it has several keys",
@@ -108,7 +108,7 @@ fn jump_hosts_become_nodes() {
         assert_eq!(imported.get("node", node)["ssh_profile"], "ops-via-gate");
     }
     assert_eq!(imported.names("node")[..2], ["gate", "app"], "each document follows those that it refers to");
-    imported.assert_says(&[
+    imported.assert_printed(&[
         "b: it is another name of gate",
         "behind-socks, socks: its ProxyCommand is not a plain `ssh",
         "loop: its jump hosts form a loop",
@@ -137,7 +137,7 @@ fn logins_keep_their_keys_certificates_and_old_algorithms() {
     assert_eq!(imported.source("switch", "password"), "# asks for the password of ops on switch");
     assert_eq!(imported.source("pool", "key"), "< ~/.ssh/present");
     assert_eq!(imported.profile_of("pool")["legacy_algorithms"], json!(["ssh-rsa"]));
-    imported.assert_says(&["github.com: a Git server runs no commands"]);
+    imported.assert_printed(&["github.com: a Git server runs no commands"]);
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn no_command_of_the_configuration_runs() {
     );
     let imported = home.import("ssh-config");
     assert_eq!(imported.route("a"), "ops@a:22");
-    imported.assert_says(&[
+    imported.assert_printed(&[
         "  a: `Match exec` at ",
         "config:1 is not evaluated",
         "config:7: no file matches ~/.ssh/gone",
@@ -168,7 +168,7 @@ fn mistakes_are_named_with_their_line() {
         ("Match hots a\n", "config:1: Match takes criteria"),
         ("Include config\n", "config:1: files include each other in a loop"),
     ] {
-        let said = home.write(".ssh/config", config).refusal("ssh-config");
-        assert!(said.contains(why), "{config}: {said}");
+        let printed = home.write(".ssh/config", config).refusal("ssh-config");
+        assert!(printed.contains(why), "{config}: {printed}");
     }
 }

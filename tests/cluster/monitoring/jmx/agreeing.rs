@@ -1,7 +1,7 @@
 //! RMI and Jolokia give the same value for the same attribute, whatever is read beside it.
 
 use super::*;
-use rscaler_test_support::jvms::{Door, Jvm};
+use rscaler_test_support::jvms::{JmxAccess, Jvm};
 
 const SAMPLES: &str = "samples:type=Samples";
 
@@ -41,7 +41,7 @@ const VALUES: &[(&str, &str, Result<f64, &str>)] = &[
 #[ignore = "slow, needs java"]
 async fn rmi_and_jolokia_agree_and_a_bad_mbean_costs_only_itself() {
     // Nothing listens at the address that this JVM reports.
-    let rmi = Jvm::start_as(&Door { hostname: Some("127.0.0.99".to_string()), ..Door::default() });
+    let rmi = Jvm::start_as(&JmxAccess { hostname: Some("127.0.0.99".to_string()), ..JmxAccess::default() });
     let jolokia = Jvm::jolokia();
     let plane = Plane::start(1).await;
     let mut cases: Vec<_> = VALUES

@@ -5,7 +5,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
 use rscaler_test_support::hosts::{Host, node, secret};
-use rscaler_test_support::jvms::{Door, Jvm};
+use rscaler_test_support::jvms::{JmxAccess, Jvm};
 use rscaler_test_support::prometheus::Api;
 
 const COUNTER: &str =
@@ -94,7 +94,7 @@ async fn the_hsperfdata_file_agrees_with_jmx_until_the_jvm_dies() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs java"]
 async fn a_port_may_be_published_under_another_number() {
-    let jvm = Jvm::start_as(&Door { hostname: Some("127.0.0.3".to_string()), ..Door::default() });
+    let jvm = Jvm::start_as(&JmxAccess { hostname: Some("127.0.0.3".to_string()), ..JmxAccess::default() });
     let host = Host::start();
     let plane = Plane::start(1).await;
     // As with a container, the port that the JVM reports is closed at this address, and at the one that it reports.

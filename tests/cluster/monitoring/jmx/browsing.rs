@@ -48,8 +48,8 @@ async fn mbeans_are_browsed_made_counters_and_invoked() {
     let plane = Plane::start(1).await;
     plane.apply(&(web("web01", "app") + &profile("app", jvm.port, "")));
     let shown = plane.cli_ok(&["jmx", "browse", "web01/app", "fixture:*", "--operations"]);
-    for says in ["Count", "a.b", "it is broken", "no answer within", "int sum([I", "some words"] {
-        assert!(shown.contains(says), "{says}: {shown}");
+    for expected in ["Count", "a.b", "it is broken", "no answer within", "int sum([I", "some words"] {
+        assert!(shown.contains(expected), "{expected}: {shown}");
     }
     plane.cli_ok(&[
         "jmx",
@@ -69,8 +69,8 @@ async fn mbeans_are_browsed_made_counters_and_invoked() {
         &["java.lang:type=Memory", "Nothing"],
         &["no:type=Such", "X"],
     ] {
-        let said = plane.cli(&[&["jmx", "add-counter", "web01/app"], wrong].concat());
-        assert_eq!(said.status.code(), Some(1), "{wrong:?}");
+        let output = plane.cli(&[&["jmx", "add-counter", "web01/app"], wrong].concat());
+        assert_eq!(output.status.code(), Some(1), "{wrong:?}");
     }
     let starter = plane.cli_ok(&["jmx", "starter-counters", "--interval", "1s"]);
     plane.apply(&starter);
@@ -95,11 +95,11 @@ async fn mbeans_are_browsed_made_counters_and_invoked() {
             + "---\n{kind: action, name: gc, type: jmx-invoke, mbean: \"java.lang:type=Memory\", operation: gc}\n"),
     );
     let run = |action: &str| {
-        let said = plane.cli(&["run", "--node", "web01", "--action", action]);
-        let both = [said.stdout, said.stderr].concat();
-        (said.status.success(), String::from_utf8_lossy(&both).into_owned())
+        let output = plane.cli(&["run", "--node", "web01", "--action", action]);
+        let both = [output.stdout, output.stderr].concat();
+        (output.status.success(), String::from_utf8_lossy(&both).into_owned())
     };
-    for (action, succeeds, says) in [
+    for (action, succeeds, expected) in [
         ("greet", true, "hello world\nhello world\n"),
         ("sum", true, "6\n"),
         ("gc", true, ""),
@@ -109,8 +109,8 @@ async fn mbeans_are_browsed_made_counters_and_invoked() {
         ("sleep", false, "timed-out"),
         ("many", true, ""),
     ] {
-        let (succeeded, said) = run(action);
-        assert!(succeeded == succeeds && said.contains(says), "{action}: {said}");
+        let (succeeded, output) = run(action);
+        assert!(succeeded == succeeds && output.contains(expected), "{action}: {output}");
     }
     // The MBean disappears between two readings.
     assert_eq!(value(&plane, "late").await, 1.0);
@@ -133,8 +133,8 @@ async fn mbeans_are_browsed_made_counters_and_invoked() {
     until("a bounded part of them", TIMEOUT, || async {
         let found = series_by(&plane, "many", "1m").await.len();
         let check = check(&plane, "web01", "many").await;
-        let said = check["warning"].as_str().unwrap_or_default().contains("99000 more");
-        if found == 1000 && said { Ok(()) } else { Err((found, check)) }
+        let output = check["warning"].as_str().unwrap_or_default().contains("99000 more");
+        if found == 1000 && output { Ok(()) } else { Err((found, check)) }
     })
     .await;
     fresh(&plane, "jvm-threads").await;

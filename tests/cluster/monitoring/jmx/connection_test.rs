@@ -2,13 +2,13 @@
 
 use super::*;
 use rscaler_test_support::hosts::{Host, node, secret};
-use rscaler_test_support::jvms::{Door, Jvm, free_port};
+use rscaler_test_support::jvms::{JmxAccess, Jvm, free_port};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs java"]
 async fn a_wrong_port_or_password_fails_the_test_and_nothing_is_stored() {
     let credentials = Some(("monitor".to_string(), "hunter22".to_string()));
-    let jvm = Jvm::start_as(&Door { credentials, ..Door::default() });
+    let jvm = Jvm::start_as(&JmxAccess { credentials, ..JmxAccess::default() });
     let host = Host::start();
     let plane = Plane::start(1).await;
     let ssh = format!(
@@ -39,9 +39,9 @@ async fn a_wrong_port_or_password_fails_the_test_and_nothing_is_stored() {
     yaml += &(profile("gone", closed, "") + &node("web01", &host, "ops") + "jvms: [app, gone]\n");
     yaml += &(profile("direct", jvm.port, login) + &web("bare", "direct"));
     plane.apply(&yaml);
-    let said = plane.cli(&["test-connection", "web01"]);
-    let table = String::from_utf8_lossy(&said.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
+    let output = plane.cli(&["test-connection", "web01"]);
+    let table = String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(["shell ok", "jvm app ok", "jvm gone failed"].iter().all(|row| table.contains(row)), "{table}");
-    assert_eq!(said.status.code(), Some(1));
+    assert_eq!(output.status.code(), Some(1));
     assert!(plane.cli_ok(&["test-connection", "bare"]).contains("jvm direct"), "a host needs no SSH profile");
 }

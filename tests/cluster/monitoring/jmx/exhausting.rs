@@ -1,7 +1,7 @@
 //! The child process that embeds Java really runs out of memory.
 
 use super::*;
-use rscaler_test_support::jvms::{Door, Jvm};
+use rscaler_test_support::jvms::{JmxAccess, Jvm};
 
 /// The number of JVMs that fill the child's memory.
 const BAD: usize = 4;
@@ -25,7 +25,7 @@ async fn longest_pause(plane: &Plane, counter: &str) -> f64 {
 #[ignore = "slow, needs java"]
 async fn answers_that_fill_the_childs_memory_cost_only_who_gives_them() {
     let good = Jvm::start();
-    let (_bad, ports) = Jvm::start_many(&Door::default(), BAD);
+    let (_bad, ports) = Jvm::start_many(&JmxAccess::default(), BAD);
     let plane = Plane::start(1).await;
     let peer = plane.peers[0].pid().unwrap();
     let mut yaml = web("web01", "app") + &profile("app", good.port, "");
@@ -51,14 +51,14 @@ async fn answers_that_fill_the_childs_memory_cost_only_who_gives_them() {
 
     // Attributes up to the maximum size are harmless, whatever they contain.
     let node = format!("n{}", ports[0]);
-    let failed = |counter: &'static str, says: &'static str| {
+    let failed = |counter: &'static str, expected: &'static str| {
         let plane = &plane;
         let node = &node;
         async move {
-            until(&format!("{counter}: {says}"), TIMEOUT, || async {
+            until(&format!("{counter}: {expected}"), TIMEOUT, || async {
                 let check = check(plane, node, counter).await;
                 let detail = check["failure"]["detail"].as_str().unwrap_or_default();
-                if detail.contains(says) { Ok(()) } else { Err(check) }
+                if detail.contains(expected) { Ok(()) } else { Err(check) }
             })
             .await;
         }
@@ -69,9 +69,9 @@ async fn answers_that_fill_the_childs_memory_cost_only_who_gives_them() {
     let mut child_mb = 0;
     for _ in 0..2 {
         let run = plane.cli_command(&["run", "--cluster", "bad", "--action", "hoard"]).output();
-        let said = tokio::task::block_in_place(|| run.unwrap());
-        let said = String::from_utf8_lossy(&said.stderr).into_owned();
-        assert!(said.contains("takes more memory than there is"), "{said}");
+        let printed = tokio::task::block_in_place(|| run.unwrap());
+        let printed = String::from_utf8_lossy(&printed.stderr).into_owned();
+        assert!(printed.contains("takes more memory than there is"), "{printed}");
         let child = failing::child_of(peer).expect("there is a child");
         child_mb = child_mb.max(resident_mb(child.cast_unsigned()));
     }
@@ -105,9 +105,12 @@ async fn what_takes_long_keeps_no_counter_of_the_same_jvm_waiting() {
     plane.apply(&yaml);
     value(&plane, "heap").await;
     let child = failing::child_of(plane.peers[0].pid().unwrap());
-    let said = plane.cli_command(&["run", "--node", "web01", "--action", "sleep"]).output();
-    let said = tokio::task::block_in_place(|| said.unwrap());
-    assert!(said.status.success() && String::from_utf8_lossy(&said.stdout).contains("15000"), "{said:?}");
+    let printed = plane.cli_command(&["run", "--node", "web01", "--action", "sleep"]).output();
+    let printed = tokio::task::block_in_place(|| printed.unwrap());
+    assert!(
+        printed.status.success() && String::from_utf8_lossy(&printed.stdout).contains("15000"),
+        "{printed:?}"
+    );
     fresh(&plane, "heap").await;
     let pause = longest_pause(&plane, "heap").await;
     assert!(pause <= 4.0, "{pause}");

@@ -5,18 +5,19 @@ use std::process::Command;
 
 use super::*;
 use rscaler_test_support::hosts::secret;
-use rscaler_test_support::jvms::{Door, Jvm, free_port};
+use rscaler_test_support::jvms::{JmxAccess, Jvm, free_port};
 
 /// No other test may use it: this one looks for it in the command lines of the whole machine.
 const PASSWORD: &str = "word-of-the-guarded-jvm";
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs java"]
-async fn a_jvm_that_fails_is_told_apart_and_delays_no_other() {
+async fn a_jvm_that_fails_is_identified_and_delays_no_other() {
     let good = Jvm::start();
     let frozen = Jvm::start();
-    let door = Door { credentials: Some(("monitor".into(), PASSWORD.into())), ..Door::default() };
-    let guarded = Jvm::start_as(&door);
+    let jmx_access =
+        JmxAccess { credentials: Some(("monitor".into(), PASSWORD.into())), ..JmxAccess::default() };
+    let guarded = Jvm::start_as(&jmx_access);
     // Accepts connections but never sends anything.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let plane = Plane::start(1).await;
@@ -80,18 +81,18 @@ async fn a_jvm_that_fails_is_told_apart_and_delays_no_other() {
     let port = good.port;
     good.kill();
     of("web01", "jvm-unreachable").await;
-    let _good = Jvm::start_as(&Door { port, ..Door::default() });
+    let _good = Jvm::start_as(&JmxAccess { port, ..JmxAccess::default() });
     of("web01", "ok").await;
     // No password appears on a command line.
-    let said = Command::new("ps").args(["-eo", "args"]).output().unwrap();
-    let said = String::from_utf8_lossy(&said.stdout).into_owned();
-    assert!(said.contains("jvm-worker") && !said.contains(PASSWORD));
+    let printed = Command::new("ps").args(["-eo", "args"]).output().unwrap();
+    let printed = String::from_utf8_lossy(&printed.stdout).into_owned();
+    assert!(printed.contains("jvm-worker") && !printed.contains(PASSWORD));
 }
 
 /// The child process of a peer that talks to JVMs.
 pub(crate) fn child_of(peer: u32) -> Option<i32> {
-    let said = Command::new("pgrep").args(["-P", &peer.to_string(), "-f", "jvm-worker"]).output().unwrap();
-    String::from_utf8_lossy(&said.stdout).trim().parse().ok()
+    let printed = Command::new("pgrep").args(["-P", &peer.to_string(), "-f", "jvm-worker"]).output().unwrap();
+    String::from_utf8_lossy(&printed.stdout).trim().parse().ok()
 }
 
 #[tokio::test(flavor = "multi_thread")]

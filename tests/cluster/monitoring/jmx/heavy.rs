@@ -49,7 +49,7 @@ async fn attributes_become_samples_and_a_bad_one_costs_only_itself() {
     assert!((1.0..300.0).contains(&rate), "{rate}");
     assert_eq!(series(&plane, "heap").await[0].0, "app", "series are the JVM's");
 
-    for (name, code, says) in [
+    for (name, code, expected) in [
         ("text", "parse", "some words"),
         ("broken", "threw", "it is broken"),
         ("huge", "too-much-output", "Huge"),
@@ -61,9 +61,9 @@ async fn attributes_become_samples_and_a_bad_one_costs_only_itself() {
         ("own", "parse", "Own"),
         ("gone", "missing", "no MBean"),
     ] {
-        until(&format!("{name}: {says}"), TIMEOUT, || async {
+        until(&format!("{name}: {expected}"), TIMEOUT, || async {
             let reason = failure(&plane, name, code).await;
-            if reason.contains("jvm `app`") && reason.contains(says) { Ok(()) } else { Err(reason) }
+            if reason.contains("jvm `app`") && reason.contains(expected) { Ok(()) } else { Err(reason) }
         })
         .await;
     }

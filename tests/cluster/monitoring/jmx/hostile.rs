@@ -1,13 +1,13 @@
 //! A JVM whose answers take forever to read, or do harm when they are read, affects only its own samples.
 
 use super::*;
-use rscaler_test_support::jvms::{Door, Jvm};
+use rscaler_test_support::jvms::{JmxAccess, Jvm};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs java"]
 async fn a_jvm_that_sends_what_is_dangerous_to_read_disturbs_no_other() {
     let good = Jvm::start();
-    let (hostile, trap) = Jvm::start_beside(&Door::default(), "trap");
+    let (hostile, trap) = Jvm::start_beside(&JmxAccess::default(), "trap");
     let plane = Plane::start(1).await;
     let mut yaml =
         web("web01", "good") + &profile("good", good.port, "") + &profile("hostile", hostile.port, "");
@@ -36,11 +36,11 @@ async fn a_jvm_that_sends_what_is_dangerous_to_read_disturbs_no_other() {
         let mbean = if attribute == "Own" { "fixture:type=Odd" } else { "fixture:type=Hostile" };
         plane.apply(&counter(name, mbean, attribute, "").replace("[web]", "[grim]"));
     }
-    for (name, _, says) in attributes {
-        until(&format!("{name}: {says}"), TIMEOUT, || async {
+    for (name, _, expected) in attributes {
+        until(&format!("{name}: {expected}"), TIMEOUT, || async {
             let check = check(&plane, "grim01", name).await;
             let detail = check["failure"]["detail"].as_str().unwrap_or_default();
-            if detail.contains(says) { Ok(()) } else { Err(check) }
+            if detail.contains(expected) { Ok(()) } else { Err(check) }
         })
         .await;
     }

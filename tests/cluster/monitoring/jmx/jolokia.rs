@@ -2,7 +2,7 @@
 
 use super::*;
 use rscaler_test_support::hosts::secret;
-use rscaler_test_support::jvms::{Door, Jvm, key_store, key_store_for};
+use rscaler_test_support::jvms::{JmxAccess, Jvm, key_store, key_store_for};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs java"]
@@ -42,21 +42,21 @@ async fn jolokia_gives_the_same_without_java() {
         if found == ["a/b", "c"] { Ok(()) } else { Err(found) }
     })
     .await;
-    for (name, code, says) in [
+    for (name, code, expected) in [
         ("text", "parse", "some words"),
         ("broken", "threw", "broken"),
         ("none", "missing", "None"),
         ("gone", "missing", "None"),
     ] {
         let reason = failure(&plane, name, code).await;
-        assert!(reason.contains(says), "{name}: {reason}");
+        assert!(reason.contains(expected), "{name}: {reason}");
     }
     let beside = check(&plane, "web01", "heap").await;
     assert!(beside["warning"].as_str().unwrap().contains("jvm `other`"), "{beside}");
 
     let shown = plane.cli_ok(&["jmx", "browse", "web01/app", "fixture:*", "--operations"]);
     // One attribute takes a minute. It gets an error, and the others get their values.
-    for says in [
+    for expected in [
         "Count",
         "timed out",
         "42.5",
@@ -65,7 +65,7 @@ async fn jolokia_gives_the_same_without_java() {
         "java.lang.String greet(",
         "fixture:type=Small,name=a/b",
     ] {
-        assert!(shown.contains(says), "{says}: {shown}");
+        assert!(shown.contains(expected), "{expected}: {shown}");
     }
     let action = |name: &str, operation: &str, args: &str| {
         format!(
@@ -76,10 +76,10 @@ async fn jolokia_gives_the_same_without_java() {
     assert!(
         plane.cli_ok(&["run", "--node", "web01", "--action", "greet"]).contains("hello world\nhello world\n")
     );
-    let said = plane.cli(&["run", "--node", "web01", "--action", "fail"]);
+    let output = plane.cli(&["run", "--node", "web01", "--action", "fail"]);
     assert!(
-        !said.status.success() && String::from_utf8_lossy(&said.stderr).contains("not like this"),
-        "{said:?}"
+        !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("not like this"),
+        "{output:?}"
     );
     // One attribute hangs. It is found, and the others are read.
     plane.apply(&counter("slow", THING, "Slow", "").replace("1s", "5s"));
@@ -102,14 +102,15 @@ async fn jolokia_asks_for_a_login_and_shows_its_certificate() {
     let (store, pem) = key_store(dir.path(), "right");
     let (_, other) = key_store(dir.path(), "other");
     let credentials = Some(("monitor".to_string(), "right-word".to_string()));
-    let open = Jvm::jolokia_as(&Door { credentials: credentials.clone(), ..Door::default() });
-    let secured = Jvm::jolokia_as(&Door {
+    let open = Jvm::jolokia_as(&JmxAccess { credentials: credentials.clone(), ..JmxAccess::default() });
+    let secured = Jvm::jolokia_as(&JmxAccess {
         credentials: credentials.clone(),
         tls: Some((store.clone(), false)),
-        ..Door::default()
+        ..JmxAccess::default()
     });
     let (named_store, named_pem) = key_store_for(dir.path(), "named", "dns:jmx.example.org");
-    let named = Jvm::jolokia_as(&Door { credentials, tls: Some((named_store, false)), ..Door::default() });
+    let named =
+        Jvm::jolokia_as(&JmxAccess { credentials, tls: Some((named_store, false)), ..JmxAccess::default() });
     let plane = Plane::start_with(1, &[("RSCALER_SERVER_JAVA_HOME", "none")]).await;
     let mut yaml = "---\n{kind: cluster, name: web}\n".to_string();
     for (name, word) in [("right", "right-word"), ("wrong", "wrong-word"), ("store", "changeit")] {
@@ -146,7 +147,8 @@ async fn jolokia_asks_for_a_login_and_shows_its_certificate() {
     yaml += &counter("heap", "java.lang:type=Memory", "HeapMemoryUsage", "key: used\n");
     plane.apply(&yaml);
     // The right logins come first, so that a wrong one would pass if it could use their connections.
-    let (accepted, refused): (Vec<_>, Vec<_>) = cases.into_iter().partition(|(.., says)| *says == "ok");
+    let (accepted, refused): (Vec<_>, Vec<_>) =
+        cases.into_iter().partition(|(.., expected)| *expected == "ok");
     for cases in [accepted, refused] {
         let mut yaml = String::new();
         for (name, port, more, _) in &cases {
@@ -156,11 +158,12 @@ async fn jolokia_asks_for_a_login_and_shows_its_certificate() {
             );
         }
         plane.apply(&yaml);
-        for (name, _, _, says) in cases {
-            until(&format!("{name}: {says}"), TIMEOUT, || async {
+        for (name, _, _, expected) in cases {
+            until(&format!("{name}: {expected}"), TIMEOUT, || async {
                 let check = check(&plane, name, "heap").await;
                 let detail = check["failure"]["detail"].as_str().unwrap_or_default().to_lowercase();
-                let is_right = if says == "ok" { check["ok"] == json!(true) } else { detail.contains(says) };
+                let is_right =
+                    if expected == "ok" { check["ok"] == json!(true) } else { detail.contains(expected) };
                 if is_right { Ok(()) } else { Err(check) }
             })
             .await;

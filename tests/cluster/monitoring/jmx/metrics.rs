@@ -1,7 +1,7 @@
 //! Counters of type `jvm`.
 
 use super::*;
-use rscaler_test_support::jvms::{Door, Jvm};
+use rscaler_test_support::jvms::{JmxAccess, Jvm};
 use rscaler_test_support::prometheus::Api;
 
 const COUNTER: &str =
@@ -10,7 +10,7 @@ const COUNTER: &str =
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs java"]
 async fn rmi_and_jolokia_yield_the_exporters_metrics_and_a_dead_jvm_only_loses_its_own() {
-    let rmi = Jvm::start_as(&Door::default());
+    let rmi = Jvm::start_as(&JmxAccess::default());
     let jolokia = Jvm::jolokia();
     let plane = Plane::start(1).await;
     let rules = r#"

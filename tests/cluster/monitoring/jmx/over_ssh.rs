@@ -5,15 +5,15 @@ use std::process::Command;
 
 use super::*;
 use rscaler_test_support::hosts::{Host, node, secret};
-use rscaler_test_support::jvms::{Door, Jvm};
+use rscaler_test_support::jvms::{JmxAccess, Jvm};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs java"]
 async fn rmi_goes_over_ssh_whatever_the_jvm_calls_itself() {
     // Both JVMs report the same wrong host name, as on machines whose name resolves to a loopback address.
-    let door = Door { hostname: Some("192.0.2.1".to_string()), ..Door::default() };
-    let one = Jvm::start_as(&door);
-    let two = Jvm::start_as(&door);
+    let jmx_access = JmxAccess { hostname: Some("192.0.2.1".to_string()), ..JmxAccess::default() };
+    let one = Jvm::start_as(&jmx_access);
+    let two = Jvm::start_as(&jmx_access);
     let host = Host::start();
     let plane = Plane::start(1).await;
     let mut yaml = format!(
@@ -42,14 +42,14 @@ async fn rmi_goes_over_ssh_whatever_the_jvm_calls_itself() {
         .filter_map(|line| line.split_whitespace().nth(3))
         .find(|address| !known.contains(address))
         .expect("a port for tunnels");
-    let mut stranger = std::net::TcpStream::connect(tunnel).unwrap();
-    std::io::Write::write_all(&mut stranger, &[0; 18]).unwrap();
-    stranger.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
-    assert_eq!(stranger.read(&mut [0; 8]).unwrap(), 0, "it is closed without a word");
+    let mut other_client = std::net::TcpStream::connect(tunnel).unwrap();
+    std::io::Write::write_all(&mut other_client, &[0; 18]).unwrap();
+    other_client.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    assert_eq!(other_client.read(&mut [0; 8]).unwrap(), 0, "it is closed without a word");
     // A profile that uses SSH needs a node with an SSH profile.
     let bare = plane.path("bare.yaml");
     std::fs::write(&bare, "{kind: node, name: bare, cluster: web, hostname: 127.0.0.1, jvms: [one]}\n")
         .unwrap();
-    let said = plane.cli(&["apply", "-f", bare.to_str().unwrap()]);
-    assert!(String::from_utf8_lossy(&said.stderr).contains("no ssh_profile"), "{said:?}");
+    let printed = plane.cli(&["apply", "-f", bare.to_str().unwrap()]);
+    assert!(String::from_utf8_lossy(&printed.stderr).contains("no ssh_profile"), "{printed:?}");
 }

@@ -84,7 +84,7 @@ impl Scene {
         fs::read_to_string(self.folder.path().join("sudo.log")).unwrap_or_default()
     }
 
-    async fn until_reading_says(&self, text: &str) {
+    async fn until_reading_contains(&self, text: &str) {
         until("the reason of the reading", TIMEOUT, || async {
             let check = check(&self.plane, "web01", "jvm").await.to_string();
             if check.contains(text) { Ok(()) } else { Err(check) }
@@ -115,7 +115,7 @@ async fn full_sudo_with_a_password_needs_no_further_rule() {
 #[ignore = "slow, needs java, sudo, root"]
 async fn a_wrong_password_is_tried_once_for_all_readings_and_evidence() {
     let Some(scene) = Scene::start("ALL=(ALL) ALL", "wrong").await else { return };
-    scene.until_reading_says("sudo does not accept the password").await;
+    scene.until_reading_contains("sudo does not accept the password").await;
     Api::of_peer(&scene.plane, 0).until_found("user_id > 0").await;
     let evidence = scene.evidence();
     assert!(evidence.contains("closed to the login"), "{evidence}");
@@ -131,7 +131,7 @@ async fn a_wrong_password_is_tried_once_for_all_readings_and_evidence() {
 #[ignore = "slow, needs java, sudo, root"]
 async fn a_login_without_full_sudo_is_advised_a_rule_and_tries_no_command() {
     let Some(scene) = Scene::start("ALL=NOPASSWD: /usr/bin/true", OWN_PASSWORD).await else { return };
-    scene.until_reading_says("/map_files/").await;
+    scene.until_reading_contains("/map_files/").await;
     let evidence = scene.evidence();
     assert!(evidence.contains("closed to the login"), "{evidence}");
     let log = scene.sudo_log();

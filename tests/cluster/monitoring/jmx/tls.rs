@@ -2,7 +2,7 @@
 
 use super::*;
 use rscaler_test_support::hosts::secret;
-use rscaler_test_support::jvms::{Door, Jvm, jks, key_store, key_store_for};
+use rscaler_test_support::jvms::{JmxAccess, Jvm, jks, key_store, key_store_for};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs java"]
@@ -10,7 +10,8 @@ async fn tls_is_spoken_with_those_that_show_a_trusted_certificate() {
     let dir = tempfile::tempdir().unwrap();
     let (store, pem) = key_store(dir.path(), "right");
     let (_, other) = key_store(dir.path(), "other");
-    let secured = |registry| Jvm::start_as(&Door { tls: Some((store.clone(), registry)), ..Door::default() });
+    let secured =
+        |registry| Jvm::start_as(&JmxAccess { tls: Some((store.clone(), registry)), ..JmxAccess::default() });
     let agent = secured(false);
     let both = secured(true);
     let plane = Plane::start(1).await;
@@ -42,7 +43,7 @@ async fn tls_is_spoken_with_those_that_show_a_trusted_certificate() {
     }
     yaml += &counter("heap", "java.lang:type=Memory", "HeapMemoryUsage", "key: used\n");
     plane.apply(&yaml);
-    for (node, says) in [
+    for (node, expected) in [
         ("agent", ""),
         ("both", ""),
         ("untrusted", "not trusted"),
@@ -56,9 +57,9 @@ async fn tls_is_spoken_with_those_that_show_a_trusted_certificate() {
         until(node, TIMEOUT, || async {
             let check = check(&plane, node, "heap").await;
             let detail = check["failure"]["detail"].as_str().unwrap_or_default();
-            let is_right = match says {
+            let is_right = match expected {
                 "" => check["ok"] == json!(true),
-                says => detail.contains(says),
+                expected => detail.contains(expected),
             };
             if is_right { Ok(()) } else { Err(check) }
         })
@@ -72,8 +73,12 @@ async fn a_password_goes_to_nobody_whose_certificate_is_for_another_host() {
     let dir = tempfile::tempdir().unwrap();
     // The certificate is trusted and valid for the name that the JVM reports, but not for the host in the profile.
     let (store, pem) = key_store_for(dir.path(), "impostor", "dns:localhost");
-    let door = Door { hostname: Some("localhost".to_string()), tls: Some((store, true)), ..Door::default() };
-    let (jvm, guard) = Jvm::start_beside(&door, "guard");
+    let jmx_access = JmxAccess {
+        hostname: Some("localhost".to_string()),
+        tls: Some((store, true)),
+        ..JmxAccess::default()
+    };
+    let (jvm, guard) = Jvm::start_beside(&jmx_access, "guard");
     let plane = Plane::start(1).await;
     let mut yaml = web("web01", "open") + &file("ca", pem.as_bytes()) + &secret("word", "right-word");
     let trust = "tls: true\ntrust_store: {file: ca}\n";
@@ -99,10 +104,10 @@ async fn a_password_goes_to_nobody_whose_certificate_is_for_another_host() {
     for (name, more, wanted) in
         [("address", "", "127.0.0.1"), ("other", "tls_server_name: jmx.example.org\n", "jmx.example.org")]
     {
-        let said = refusal(name, more).await;
-        assert!(said.contains(&format!("its certificate is not for `{wanted}`")), "{name}: {said}");
-        assert!(said.contains("tls_server_name"), "{name}: {said}");
-        assert!(said.contains("the JVM reports localhost:"), "{name}: {said}");
+        let output = refusal(name, more).await;
+        assert!(output.contains(&format!("its certificate is not for `{wanted}`")), "{name}: {output}");
+        assert!(output.contains("tls_server_name"), "{name}: {output}");
+        assert!(output.contains("the JVM reports localhost:"), "{name}: {output}");
     }
     fresh(&plane, "logins").await;
     assert_eq!(value(&plane, "logins").await, 0.0, "nobody was told the password");

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::*;
 use rscaler_test_support::hosts::secret;
-use rscaler_test_support::jvms::{Door, Jvm, key_store};
+use rscaler_test_support::jvms::{JmxAccess, Jvm, key_store};
 
 /// The Java runtimes by version. They are searched in `/usr/lib/jvm` and in the directories in `RSCALER_TEST_JAVA_HOMES`, which
 /// are separated by colons.
@@ -22,9 +22,9 @@ fn runtimes() -> BTreeMap<String, PathBuf> {
 
 /// The version of a runtime, such as `17.0.15`.
 fn version(home: &Path) -> Option<String> {
-    let said = std::process::Command::new(home.join("bin/java")).arg("-version").output().ok()?;
-    let said = String::from_utf8_lossy(&said.stderr).into_owned();
-    said.split('"').nth(1).map(str::to_string)
+    let printed = std::process::Command::new(home.join("bin/java")).arg("-version").output().ok()?;
+    let printed = String::from_utf8_lossy(&printed.stderr).into_owned();
+    printed.split('"').nth(1).map(str::to_string)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -34,14 +34,14 @@ async fn every_java_watches_and_is_watched() {
     assert!(!runtimes.is_empty(), "the tests need Java: openjdk-17-jdk-headless");
     let dir = tempfile::tempdir().unwrap();
     let (store, pem) = key_store(dir.path(), "jvm");
-    let door = |home: &Path| Door {
+    let jmx_access = |home: &Path| JmxAccess {
         java_home: Some(home.to_path_buf()),
         credentials: Some(("monitor".into(), "right-word".into())),
         tls: Some((store.clone(), true)),
-        ..Door::default()
+        ..JmxAccess::default()
     };
     let watched: Vec<(&String, Jvm)> =
-        runtimes.iter().map(|(version, home)| (version, Jvm::start_as(&door(home)))).collect();
+        runtimes.iter().map(|(version, home)| (version, Jvm::start_as(&jmx_access(home)))).collect();
     let pem: Vec<String> = pem.lines().map(|line| format!("  {line}")).collect();
     let mut yaml = "---\n{kind: cluster, name: web}\n".to_string() + &secret("word", "right-word");
     yaml += &format!("---\nkind: file\nname: ca\ncontent: |\n{}\n", pem.join("\n"));
@@ -73,12 +73,12 @@ async fn every_java_watches_and_is_watched() {
                     checks.push(check(&plane, &node, counter).await);
                 }
                 let read = checks[..4].iter().all(|check| check["ok"] == json!(true));
-                let is_told = checks[4]["failure"]["code"] == json!("parse");
-                if read && is_told { Ok(()) } else { Err(checks) }
+                let is_reported = checks[4]["failure"]["code"] == json!("parse");
+                if read && is_reported { Ok(()) } else { Err(checks) }
             })
             .await;
-            let said = plane.cli_ok(&["run", "--node", &node, "--action", "greet"]);
-            assert!(said.contains("hello world"), "Java {own} to Java {version}: {said}");
+            let printed = plane.cli_ok(&["run", "--node", &node, "--action", "greet"]);
+            assert!(printed.contains("hello world"), "Java {own} to Java {version}: {printed}");
             let at = format!("{node}/p{}", jvm.port);
             let shown = plane.cli_ok(&["jmx", "browse", &at, "java.lang:*"]);
             assert!(shown.contains("HeapMemoryUsage"), "Java {own} to Java {version}: {shown}");

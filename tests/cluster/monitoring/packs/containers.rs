@@ -8,23 +8,23 @@ use rscaler_test_support::wait::{eventually, until};
 use serde_json::json;
 
 use super::ssh_machine::SshMachine;
-use super::{PATIENCE, is_root};
+use super::{WAIT_TIMEOUT, is_root};
 
-fn tell_with(engine: &str) {
+fn check_story_with(engine: &str) {
     let story = concat!(include_str!("engine.sh"), include_str!("containers.sh"));
-    super::tell("containers", &format!("engine={engine}\n{story}"));
+    super::check_story("containers", &format!("engine={engine}\n{story}"));
 }
 
 #[test]
 #[ignore = "needs containers, services, root"]
 fn podman_causes_each_alert() {
-    tell_with("podman");
+    check_story_with("podman");
 }
 
 #[test]
 #[ignore = "needs containers, services, root"]
 fn docker_causes_each_alert() {
-    tell_with("docker");
+    check_story_with("docker");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,14 +56,15 @@ async fn a_crashed_container_explains_the_application_at_its_published_port() {
     for counter in ["counter/containers", "counter/spring-boot"] {
         plane.cli_ok(&["patch", counter, "interval=2s"]);
     }
-    let hurry = |trigger: &str| plane.cli_ok(&["patch", trigger, "interval=1s", "for=0s", "group_wait=1s"]);
-    hurry("trigger/containers-stopped");
+    let speed_up =
+        |trigger: &str| plane.cli_ok(&["patch", trigger, "interval=1s", "for=0s", "group_wait=1s"]);
+    speed_up("trigger/containers-stopped");
     Api::of_peer(&plane, 0).until_found(r#"service_info{job="spring-boot", container="shop"}"#).await;
 
     machine.run("signal KILL shop");
-    eventually("the page about the container", PATIENCE, || !pager.accepted("trigger").is_empty()).await;
-    hurry("trigger/spring-boot-down");
-    until("the container to explain the application's alert", PATIENCE, || async {
+    eventually("the page about the container", WAIT_TIMEOUT, || !pager.accepted("trigger").is_empty()).await;
+    speed_up("trigger/spring-boot-down");
+    until("the container to explain the application's alert", WAIT_TIMEOUT, || async {
         let incident = plane.get("incidents/2").await.unwrap_or_default();
         if incident["caused_by"] == 1 { Ok(()) } else { Err(incident) }
     })

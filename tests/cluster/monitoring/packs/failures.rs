@@ -92,8 +92,8 @@ fn check(pack: &str, cells: &[(&str, &str)], functions: &str) {
 
     let mut wrong = Vec::new();
     let mut before: Vec<(Labels, f64)> = Vec::new();
-    for told in String::from_utf8(ran.stdout).unwrap().split('\x1e').skip(1) {
-        let (column, reading) = told.split_once('\n').unwrap();
+    for section in String::from_utf8(ran.stdout).unwrap().split('\x1e').skip(1) {
+        let (column, reading) = section.split_once('\n').unwrap();
         let (_, cell) = cells.iter().find(|(of, _)| *of == column).unwrap();
         let expected = match *cell {
             "none" => BTreeSet::new(),

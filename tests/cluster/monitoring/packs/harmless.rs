@@ -22,7 +22,7 @@ fn evidence_uses_sudo_only_as_far_as_it_is_allowed() {
 
 #[test]
 #[ignore = "needs services, systemd, root"]
-fn the_jvm_of_a_service_is_told_from_that_of_a_job() {
+fn the_jvm_of_a_service_is_distinguished_from_that_of_a_job() {
     if !is_root() {
         return;
     }

@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 
 /// The thresholds that would take minutes or gigabytes to reach.
 const LOWERED: [&str; 3] = ["> 300", "> 3600", "> 1073741824"];
-const PATIENCE: Duration = Duration::from_secs(90);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 
 pub(super) fn is_root() -> bool {
     let is_root = rustix::process::geteuid().is_root();
@@ -65,7 +65,7 @@ fn has_result(expr: &str, memory: &Memory, now: i64) -> bool {
 }
 
 /// Checks the alerts of each reading of a story. Each trigger must have one at some time, and each query of the dashboard a result.
-fn tell(name: &str, story: &str) {
+fn check_story(name: &str, story: &str) {
     if !is_root() {
         return;
     }
@@ -83,8 +83,8 @@ fn tell(name: &str, story: &str) {
     let mut empty: Vec<_> = queries.map(|query| filled(query["expr"].as_str().unwrap())).collect();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as i64;
     let mut before = Vec::new();
-    for told in String::from_utf8(ran.stdout).unwrap().split('\x1e').skip(1) {
-        let (expected, reading) = told.split_once('\n').unwrap();
+    for section in String::from_utf8(ran.stdout).unwrap().split('\x1e').skip(1) {
+        let (expected, reading) = section.split_once('\n').unwrap();
         let present = series(name, reading);
         let mut memory = Memory::default();
         for (labels, value) in &present {
@@ -113,43 +113,43 @@ fn tell(name: &str, story: &str) {
 #[test]
 #[ignore = "needs services, root"]
 fn postgresql_causes_each_alert() {
-    tell("postgresql", include_str!("postgresql.sh"));
+    check_story("postgresql", include_str!("postgresql.sh"));
 }
 
 #[test]
 #[ignore = "needs services, root"]
 fn mariadb_causes_each_alert() {
-    tell("mysql", include_str!("mysql.sh"));
+    check_story("mysql", include_str!("mysql.sh"));
 }
 
 #[test]
 #[ignore = "needs services, root"]
 fn redis_causes_each_alert() {
-    tell("redis", include_str!("redis.sh"));
+    check_story("redis", include_str!("redis.sh"));
 }
 
 #[test]
 #[ignore = "needs services, root"]
 fn nginx_causes_each_alert() {
-    tell("nginx", include_str!("nginx.sh"));
+    check_story("nginx", include_str!("nginx.sh"));
 }
 
 #[test]
 #[ignore = "needs services, root"]
 fn haproxy_causes_each_alert() {
-    tell("haproxy", include_str!("haproxy.sh"));
+    check_story("haproxy", include_str!("haproxy.sh"));
 }
 
 #[test]
 #[ignore = "needs services, systemd, root"]
 fn certificates_cause_each_alert() {
-    tell("certificates", include_str!("certificates.sh"));
+    check_story("certificates", include_str!("certificates.sh"));
 }
 
 #[test]
 #[ignore = "needs services, root"]
 fn apt_and_dnf_cause_each_alert() {
-    tell("updates", include_str!("updates.sh"));
+    check_story("updates", include_str!("updates.sh"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -166,49 +166,49 @@ async fn a_service_is_found_and_is_missed_until_it_is_uninstalled() {
 
     let plane = Plane::start(1).await;
     let api = Api::of_peer(&plane, 0);
-    let said = |arguments: &[&str]| {
+    let cli_output = |arguments: &[&str]| {
         let ran = plane.cli(arguments);
-        let said = String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap();
-        assert!(ran.status.success(), "{said}");
-        said
+        let cli_output = String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap();
+        assert!(ran.status.success(), "{cli_output}");
+        cli_output
     };
     let key = plane.path("key");
     std::fs::write(&key, host.private_key()).unwrap();
     let address = format!("{}@{}:{}", host.user(), host.address(), host.port());
     let key = key.to_str().unwrap();
-    let added = said(&["hosts", "add", &address, "--name=box", "-i", key, "--yes", "--services"]);
+    let added = cli_output(&["hosts", "add", &address, "--name=box", "-i", key, "--yes", "--services"]);
     assert!(added.contains("box found: redis\n") && !added.contains("nginx-down"), "{added}");
     assert!(added.contains("box  redis: ") && added.contains("wants its password"), "{added}");
     assert_eq!(plane.get("triggers/redis-down").await.unwrap()["depends_on"], json!(["host-down"]));
 
     // A second look keeps what people have changed.
-    said(&["patch", "counter/redis", "interval=1s"]);
-    said(&["patch", "trigger/redis-down", "interval=1s", "for=0s"]);
-    said(&["delete", "dashboard/redis", "--yes"]);
-    let again = said(&["packs", "add"]);
+    cli_output(&["patch", "counter/redis", "interval=1s"]);
+    cli_output(&["patch", "trigger/redis-down", "interval=1s", "for=0s"]);
+    cli_output(&["delete", "dashboard/redis", "--yes"]);
+    let again = cli_output(&["packs", "add"]);
     assert!(again.contains("box found: redis\n") && again.contains("needs nothing new"), "{again}");
     api.until_found("rscaler_check_failure{reason=~'next try after .* wants its password.*'}").await;
     machine.run("REDISCLI_AUTH=a redis-cli -s /run/cache.sock CONFIG SET requirepass ''");
-    said(&["test-connection", "box"]);
+    cli_output(&["test-connection", "box"]);
     api.until_found("redis_up{server='/run/cache.sock'} == 1").await;
-    said(&["delete", "trigger/crash-loop", "--yes"]);
-    let again = said(&["packs", "add", "redis", "--triggers"]);
+    cli_output(&["delete", "trigger/crash-loop", "--yes"]);
+    let again = cli_output(&["packs", "add", "redis", "--triggers"]);
     assert!(again.contains("triggers created: crash-loop\n"), "{again}");
 
     let until_absent = async |counter: &str| {
-        until("the service is absent", PATIENCE, || async {
-            let shown = said(&["checks", "--counter", counter]);
+        until("the service is absent", WAIT_TIMEOUT, || async {
+            let shown = cli_output(&["checks", "--counter", counter]);
             if shown.contains(" absent ") { Ok(()) } else { Err(shown) }
         })
         .await;
     };
-    said(&["packs", "add", "nginx"]);
+    cli_output(&["packs", "add", "nginx"]);
     until_absent("nginx").await;
     // The search does not run a stored script, which here would say that every host has nginx.
-    said(&["patch", "counter/nginx", "script=echo nginx_up 1"]);
-    let looked = said(&["packs", "add", "--dry-run"]);
+    cli_output(&["patch", "counter/nginx", "script=echo nginx_up 1"]);
+    let looked = cli_output(&["packs", "add", "--dry-run"]);
     assert!(looked.contains("box found: redis\n"), "{looked}");
-    said(&["patch", "counter/nginx", "script=echo '#' ABSENT"]);
+    cli_output(&["patch", "counter/nginx", "script=echo '#' ABSENT"]);
     until_absent("nginx").await;
 
     // The service stops while its host can't be reached.
@@ -216,12 +216,12 @@ async fn a_service_is_found_and_is_missed_until_it_is_uninstalled() {
     api.until_found("up{job='redis'} == 0").await;
     machine.run("kill $!; wait $!");
     host.listen();
-    until("the service is missed", PATIENCE, || async {
-        let shown = said(&["alerts", "-l", "alertname=redis-down", "-o", "json"]);
+    until("the service is missed", WAIT_TIMEOUT, || async {
+        let shown = cli_output(&["alerts", "-l", "alertname=redis-down", "-o", "json"]);
         if shown.contains("Redis /run/cache.sock is not running") { Ok(()) } else { Err(shown) }
     })
     .await;
-    until("the alert stands for the failing check", PATIENCE, || async {
+    until("the alert stands for the failing check", WAIT_TIMEOUT, || async {
         let troubles = plane.get("troubles").await.unwrap().to_string();
         if troubles.contains(r#""told_by":"redis-down""#) { Ok(()) } else { Err(troubles) }
     })

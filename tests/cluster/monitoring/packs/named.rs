@@ -7,12 +7,12 @@ use rscaler_test_support::wait::until;
 use serde_json::{Value, json};
 
 use super::ssh_machine::SshMachine;
-use super::{PATIENCE, is_root};
+use super::{WAIT_TIMEOUT, is_root};
 
 const PASSWORD: &str = "correct 'horse' $HOME";
 
 async fn until_listed(plane: &Plane, expected: Value) {
-    until("the states of the servers", PATIENCE, || async {
+    until("the states of the servers", WAIT_TIMEOUT, || async {
         let listed: Value = serde_json::from_str(&plane.cli_ok(&["services", "-o", "json"])).unwrap();
         let states =
             listed.as_array().unwrap().iter().map(|service| json!([service["server"], service["state"]]));
@@ -22,18 +22,18 @@ async fn until_listed(plane: &Plane, expected: Value) {
 }
 
 async fn until_open(plane: &Plane, servers: &[&str]) {
-    until("one incident for each server that is down", PATIENCE, || async {
+    until("one incident for each server that is down", WAIT_TIMEOUT, || async {
         let open: Value = serde_json::from_str(&plane.cli_ok(&["incidents", "-o", "json"])).unwrap();
         let summaries = Vec::from_iter(
             open.as_array().unwrap().iter().filter_map(|incident| incident["summary"].as_str()),
         );
         // A reading may still see the process of a server that is stopping.
-        let is_told = |server: &&str| {
+        let has_incident = |server: &&str| {
             let reasons =
                 ["is not running", "refuses connections"].map(|reason| format!("Redis {server} {reason}"));
             summaries.iter().any(|summary| reasons.iter().any(|reason| summary.contains(reason)))
         };
-        if summaries.len() == servers.len() && servers.iter().all(is_told) { Ok(()) } else { Err(open) }
+        if summaries.len() == servers.len() && servers.iter().all(has_incident) { Ok(()) } else { Err(open) }
     })
     .await;
 }
@@ -63,15 +63,19 @@ async fn each_server_is_missed_ignored_named_and_granted_by_itself() {
 
     machine.run("redis-cli -p 7001 SHUTDOWN; redis-cli -p 7002 SHUTDOWN");
     until_open(&plane, &[a, b]).await;
-    until("only the servers that are down to have their troubles told", PATIENCE, || async {
+    until("only the servers that are down to have their troubles told", WAIT_TIMEOUT, || async {
         let troubles = plane.get("troubles").await.unwrap();
         let of_redis = troubles["items"]
             .as_array()
             .unwrap()
             .iter()
             .filter(|trouble| trouble["object"] == "counter/redis");
-        let told = Vec::from_iter(of_redis.map(|trouble| trouble["told_by"].clone()));
-        if json!(told) == json!(["redis-down", "redis-down", null]) { Ok(()) } else { Err(troubles) }
+        let reporting_triggers = Vec::from_iter(of_redis.map(|trouble| trouble["told_by"].clone()));
+        if json!(reporting_triggers) == json!(["redis-down", "redis-down", null]) {
+            Ok(())
+        } else {
+            Err(troubles)
+        }
     })
     .await;
 
@@ -128,7 +132,7 @@ async fn each_server_is_missed_ignored_named_and_granted_by_itself() {
 
     let entry = json!({"services": [{"pack": "nginx", "server": "lb:80", "node": "gone"}]});
     plane.cli_ok(&["patch", "cluster/shop", "--patch", &entry.to_string()]);
-    until("the entry without a host to be a trouble", PATIENCE, || async {
+    until("the entry without a host to be a trouble", WAIT_TIMEOUT, || async {
         let troubles = plane.get("troubles").await.unwrap().to_string();
         if troubles.contains("has no host `gone`") { Ok(()) } else { Err(troubles) }
     })

@@ -9,7 +9,7 @@ use rscaler_test_support::sshd::Setup;
 use rscaler_test_support::wait::until;
 use serde_json::json;
 
-use super::{PATIENCE, is_root, machine};
+use super::{WAIT_TIMEOUT, is_root, machine};
 
 fn run(story: &str, script: &str) {
     if !is_root() {
@@ -71,13 +71,13 @@ async fn evidence_pauses_until_a_person_asks() {
         {"kind": "trigger", "name": "full", "clusters": ["db"], "interval": "1s", "expr": "full", "steps": [step, step, step]},
     ]);
     plane.post("apply", documents).await.unwrap();
-    until("two attempts and a pause", PATIENCE, || async {
+    until("two attempts and a pause", WAIT_TIMEOUT, || async {
         let states = std::fs::read_to_string(&log).unwrap_or_default();
         if states == "state: tried\nstate: tried\nstate: du no rule\n" { Ok(()) } else { Err(states) }
     })
     .await;
 
-    let shown = until("the trigger is free to run again", PATIENCE, || async {
+    let shown = until("the trigger is free to run again", WAIT_TIMEOUT, || async {
         let ran = plane.cli(&["triggers", "run", "full", "--host", "box", "--wait"]);
         let shown = String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap();
         if ran.status.success() { Ok(shown) } else { Err(shown) }

@@ -10,13 +10,13 @@ use rscaler_test_support::prometheus::Api;
 use rscaler_test_support::wait::until;
 use serde_json::json;
 
-use super::PATIENCE;
+use super::WAIT_TIMEOUT;
 use crate::first_path::nodes;
 
 #[test]
 #[ignore = "needs services, root"]
 fn spring_boot_causes_each_alert() {
-    super::tell("spring-boot", include_str!("spring-boot.sh"));
+    super::check_story("spring-boot", include_str!("spring-boot.sh"));
 }
 
 /// What an application does between two readings.
@@ -54,7 +54,7 @@ fn start_application(traffic: Arc<Mutex<Traffic>>) -> u16 {
 }
 
 async fn until_size(plane: &Plane, hosts: usize) {
-    until("the size of the cluster", PATIENCE, || async {
+    until("the size of the cluster", WAIT_TIMEOUT, || async {
         let nodes = plane.get("nodes").await.unwrap();
         if nodes["items"].as_array().unwrap().len() == hosts {
             return Ok(());
@@ -89,14 +89,17 @@ async fn a_release_is_verified_and_a_cluster_is_scaled_by_the_names_of_measures(
         let ran = plane.cli(&["jobs", "run", "check"]);
         (ran.status.success(), String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap())
     };
-    let (has_passed, said) = verify("5s");
-    assert!(!has_passed && said.contains("has not held"), "an idle host: {said}");
+    let (has_passed, output) = verify("5s");
+    assert!(!has_passed && output.contains("has not held"), "an idle host: {output}");
     set(10, 0, 0);
-    let (has_passed, said) = verify("60s");
-    assert!(has_passed, "{said}");
+    let (has_passed, output) = verify("60s");
+    assert!(has_passed, "{output}");
     set(0, 10, 0);
-    let (has_passed, said) = verify("60s");
-    assert!(!has_passed && said.contains("the condition has failed") && said.contains(" is 100"), "{said}");
+    let (has_passed, output) = verify("60s");
+    assert!(
+        !has_passed && output.contains("the condition has failed") && output.contains(" is 100"),
+        "{output}"
+    );
 
     set(10, 0, 2);
     let policy = json!([

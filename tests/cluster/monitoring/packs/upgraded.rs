@@ -6,7 +6,7 @@ use rscaler_test_support::wait::until;
 use serde_json::json;
 
 use super::ssh_machine::SshMachine;
-use super::{PATIENCE, is_root};
+use super::{WAIT_TIMEOUT, is_root};
 
 const START_REDIS: &str = "redis-server --port 0 --unixsocket /run/cache.sock --daemonize yes";
 
@@ -17,7 +17,7 @@ async fn the_packs_of_an_earlier_release_are_fixed_and_repair_a_host() {
         return;
     }
     let (_addresses, plane) = crate::releases::upgraded("f7d6072").await;
-    until("only what people have edited to lack the fix of its script", PATIENCE, || async {
+    until("only what people have edited to lack the fix of its script", WAIT_TIMEOUT, || async {
         let objects = plane.get("pack-objects?limit=500").await.map_err(|(_, why)| why)?;
         let objects = objects["items"].as_array().unwrap().iter();
         let unfixed = objects.filter(|object| {

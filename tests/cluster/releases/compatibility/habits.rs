@@ -68,13 +68,13 @@ async fn a_password_is_copied_from_a_stored_file_whenever_its_profile_is_written
     let typed = plane.send(Method::PATCH, "jvm-profiles/app", Some(json!({"password": "second"}))).await;
     assert_eq!(typed.unwrap()["version"], second);
 
-    for (file, said) in [("none", "no file `none`"), ("binary", "not text")] {
+    for (file, expected) in [("none", "no file `none`"), ("binary", "not text")] {
         let problem: Value = put(file).await.json().await.unwrap();
         assert_eq!(
             (&problem["status"], &problem["errors"][0]["pointer"]),
             (&json!(422), &json!("/password"))
         );
-        assert!(problem["errors"][0]["detail"].as_str().unwrap().contains(said), "{problem}");
+        assert!(problem["errors"][0]["detail"].as_str().unwrap().contains(expected), "{problem}");
     }
 }
 
