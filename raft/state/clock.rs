@@ -5,7 +5,6 @@ use std::time::Duration;
 use super::{Notice, State};
 use crate::history::NewFact;
 use rscaler_command::{Outcome, Rejection, Reply};
-pub(super) use rscaler_model::facts::released::duration_in_words as in_words;
 use rscaler_model::wall_clock::{News, expiry};
 use rscaler_model::{Actor, Elapsed, FactDetail, FactType, PeerId, PeerRole, SeriesId, Timestamp};
 

@@ -69,8 +69,8 @@ variants!(holds: Hold {
 });
 
 fn rows_of_applications() -> Vec<Entry> {
-    use super::scaling::releases::{Release, ReleasedStep, Releases};
-    use super::scaling::service::balancers::frozen::{Balancing, Sending};
+    use crate::balancing::balancers::frozen::{Balancing, Sending};
+    use crate::releases::{Release, ReleasedStep, Releases};
     let application = rscaler_model::Application {
         serves_after: Some(rscaler_model::TaskId(300)),
         release: 2,
@@ -125,10 +125,8 @@ fn rows_of_applications() -> Vec<Entry> {
             Releases { count: 3, last: vec![release.clone()], candidate: None },
         ),
         row("releases-with-candidate", prefix::RELEASES, name("web"), {
-            let candidate = super::scaling::releases::frozen::Candidate {
-                release,
-                missed: [(name("web01"), true)].into(),
-            };
+            let candidate =
+                crate::releases::frozen::Candidate { release, missed: [(name("web01"), true)].into() };
             Releases { candidate: Some(candidate), ..Releases::default() }
         }),
         row("balancing", prefix::BALANCING, name("web"), balancing),
@@ -640,7 +638,7 @@ pub(crate) fn family() -> Vec<Entry> {
     all.extend(rows_of_alerts());
     all.extend(jobs::rows());
     all.extend(rows_of_applications());
-    all.extend(super::scaling::service::golden::rows());
+    all.extend(crate::balancing::golden::rows());
     all.extend(super::identity::golden::rows());
 
     // Every table needs a row here, also a new one.

@@ -4,36 +4,52 @@
 //! the time comes with commands such as [`Command::Tick`]. An invalid command gets the same [`Rejection`] on every peer.
 //! Decisions are made here, too: which triggers fire, which peer collects a node, which peer executes a task.
 //!
-//! `apply` hands each command to one of the topics. Each keeps its tables in its `tables.rs`, and only its folder can
-//! change them. All share the globals (clock, settings, counters) and the series store.
+//! `apply` hands each command to one of the *topics*: the modules below. A topic keeps its tables in its `tables.rs`, and only its
+//! folder can change them. Other topics read them, and ask for changes, through its methods. All topics share the globals (clock,
+//! settings, counters) and the series store.
+//!
+//! The table is in the order of imports: a module imports only from those above it, which a test in `tests/tidy` checks. This order
+//! does not hold for calls. Every topic adds methods to [`State`], and any topic can call those without an import. So a run that ends
+//! calls into `releases`, and almost every topic reads the objects.
 //!
 //! | module | has |
 //! | --- | --- |
-//! | `objects` | configuration objects and their checks, files, host keys, logins and settings |
-//! | `projects` | the versions of projects, and their files |
-//! | `samples` | samples and checks, also those of former nodes |
-//! | `triggers` | what evaluates them, their alerts and runs, the built-in ones, and maintenance windows |
-//! | `messages` | what people are told, and whether it gets through |
-//! | `incidents` | the story of each firing: its alerts, repairs, messages, and what people did |
-//! | `runs` | runs, their steps and targets, approvals and schedules |
-//! | `tasks` | the reports of tasks, and which peer gets them |
-//! | `holds` | what holds back an alert, a run or a task |
-//! | `scaling` | which nodes of a cluster serve, with which release, how many it has, and their machines |
-//! | `follow` | how clusters compare with the inventories and tags that they follow |
-//! | `identity` | the facts of a machine whose host is renamed or dropped |
-//! | `plans` | checks and stores what the leader's planners have decided |
-//! | `peers` | the members of the control plane, their sessions, keys and feature levels |
-//! | `backups` | how far backup plans have come, and the pause after a restore |
-//! | `history` | what users can look up later |
-//! | `clock` | what happens as time passes |
-//! | `requests` | the answers to repeated requests |
-//! | `notice` | what has changed |
 //! | `storage` | tables and rows, for checkpoints and digests |
-//! | `frozen` | old forms of rows. Each topic has its own `frozen`, with the rules of earlier feature levels |
+//! | `macros` | the macros that declare a topic's tables and versioned rules |
+//! | `text` | helpers for stored texts |
+//! | `limits` | the budgets of stored data, and the maximum size of commands |
+//! | `notice` | what an entry has changed |
+//! | `preview` | the objects before and after a change of the configuration |
+//! | `planned_step` | a step before its run exists |
+//! | `release_source` | whether a run is a rollback or a promotion |
+//! | `requests` | the answers to repeated requests |
+//! | `history` | events, and how long they and finished runs are kept |
+//! | `samples` | samples and checks, also those of former nodes |
+//! | `peers` | the members of the control plane, their sessions, keys and feature levels |
+//! | `tasks` | the reports of tasks, and which peer gets them |
+//! | `host_history` | the runs and events of one host |
+//! | `incidents` | the timeline of each firing: its alerts, repairs, messages, and what people did |
+//! | `triggers` | what evaluates them, their alerts and runs, the built-in ones, and maintenance windows |
+//! | `holds` | what holds back an alert, a run or a task |
+//! | `messages` | the messages to people, and whether they are delivered |
+//! | `balancing` | which hosts of a cluster serve, cordons, drains, and the load balancers |
+//! | `runs` | runs, their steps and targets, jobs, rollouts, approvals and schedules |
+//! | `releases` | which release a cluster wants and each host has, rollbacks, promotions, and the queue of jobs |
+//! | `scaling` | how many hosts a cluster has, their machines, and the state's side of the planner for clusters |
+//! | `identity` | the facts of a machine whose host is renamed or dropped |
+//! | `backups` | how far backup plans have come, and the pause after a restore |
+//! | `projects` | the versions of projects, and their files |
+//! | `follow` | how clusters compare with the inventories and tags that they follow |
+//! | `plans` | checks and stores what the leader's planners have decided |
+//! | `objects` | configuration objects and their checks, files, host keys, logins and settings. It passes each change on to the topics above |
+//! | `frozen` | old forms of rows. A topic has its own `frozen`, with its rules of earlier feature levels |
+//! | `clock` | what happens as time passes |
 //! | `import` | the data of the first release |
+//! | `apply` | the entry point: it hands each command to its topic |
 
 mod apply;
 mod backups;
+mod balancing;
 mod clock;
 mod follow;
 mod frozen;
@@ -44,24 +60,30 @@ pub mod fuzz;
 mod golden;
 mod history;
 pub mod holds;
+pub mod host_history;
 pub mod identity;
 mod import;
 mod incidents;
 pub mod limits;
+mod macros;
 mod messages;
 mod notice;
 mod objects;
 mod peers;
+mod planned_step;
 pub mod plans;
+mod preview;
 mod projects;
+mod release_source;
+pub mod releases;
 mod requests;
 mod runs;
 mod samples;
 mod scaling;
 mod storage;
 mod tasks;
+mod text;
 mod triggers;
-mod versioned_rules;
 
 #[cfg(test)]
 mod apply_test;
@@ -83,9 +105,13 @@ use std::sync::OnceLock;
 use serde::{Deserialize, Serialize};
 
 pub use backups::{BackupProgress, EarlierPlan, GoodBackup, RecoveryKey};
+pub use balancing::Absence;
+pub use balancing::balancers::records as balancer_records;
+pub use balancing::host::HostRelease;
+pub use balancing::target_groups;
+pub use balancing::traffic;
 use frozen::old_forms;
 pub use history::Usage;
-pub use history::host_history;
 pub use history::logged::last_logged_event;
 pub use history::old_events::OldEvents;
 pub use import::ImportedGlobals;
@@ -99,18 +125,22 @@ pub use messages::observed::observe_receivers;
 pub use messages::schedules::KEY as SCHEDULE_KEY;
 pub use messages::undelivered::{has_stuck_message, messages_given_up, messages_waiting};
 pub use notice::Notice;
-pub use objects::config::{After, Before, Preview};
 use objects::deletion_delay::DeletionDelay;
 pub use objects::deletion_delay::KeepLimits;
 pub use peers::opinions;
 pub use peers::pace::only_monitors;
+pub use preview::After;
+pub use preview::Before;
+pub use preview::Preview;
+pub use releases::Release;
+pub use releases::queue as job_queue;
+pub use releases::reuse as release_reuse;
 pub use runs::jobs::StepPreview;
 pub use runs::jobs::placement::batch_target_of;
-pub use runs::jobs::queue as job_queue;
-pub use runs::jobs::reuse as release_reuse;
 pub use runs::results::{RESULT_BYTES_MAX, RESULT_FILE, StepResult, has_unusable_result, result_text};
 pub use runs::retries::{retry_refusal, retry_steps};
 pub use runs::schedules::ScheduleProgress;
+pub use samples::cluster_readings::SCALING_COUNTER;
 pub use samples::may_have_cluster_series;
 pub use samples::sample_room::SampleRoom;
 pub use samples::servers;
@@ -119,16 +149,7 @@ pub use scaling::ownership;
 pub use scaling::planning as clusters;
 pub use scaling::profiles::profile_check;
 pub use scaling::readings::Expressions;
-pub use scaling::releases;
-pub use scaling::releases::Release;
-pub use scaling::releases::versions::HostRelease;
-pub use scaling::scaling_history::{
-    ACTUAL, DESIRED, SCALING_COUNTER, measure_instance, recorded_measure, scaling_place,
-};
-pub use scaling::service::Absence;
-pub use scaling::service::balancers::records as balancer_records;
-pub use scaling::service::target_groups;
-pub use scaling::service::traffic;
+pub use scaling::scaling_history::{ACTUAL, DESIRED, measure_instance, recorded_measure, scaling_place};
 pub use scaling::situation::fold as fold_values;
 pub use storage::digest::{StateDigest, Undigested, digests_differ};
 use storage::prefix;
@@ -168,6 +189,8 @@ pub struct State {
     incidents: incidents::Tables,
     runs: runs::Tables,
     tasks: tasks::Tables,
+    balancing: balancing::Tables,
+    releases: releases::Tables,
     scaling: scaling::Tables,
     follow: follow::Tables,
     identity: identity::Tables,
@@ -278,7 +301,8 @@ pub fn is_measurement(key: &[u8]) -> bool {
 macro_rules! all_tables {
     ($state:expr, $rows:ident) => {
         all_tables!($state, $rows;
-            objects projects samples triggers messages incidents runs tasks scaling follow identity plans peers backups history requests old_forms;
+            objects projects samples triggers messages incidents runs tasks balancing releases scaling
+            follow identity plans peers backups history requests old_forms;
             globals globals_changed series notices tasks_made changes_made views memo)
     };
     ($state:expr, $rows:ident; $($topic:ident)*; $($other:ident)*) => {{

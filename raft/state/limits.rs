@@ -30,11 +30,13 @@
 //! | outcomes of requests, to answer retries | [`REQUESTS_BYTES`] |
 //! | log entries before the last snapshot, for peers that lag a little | [`LOG_BYTES_KEPT`], and at most 20,000 entries |
 
+use std::time::Duration;
+
 use rscaler_command::plans::{PeerReport, Plan};
 use rscaler_command::restore::ProviderAnswer;
 use rscaler_command::{Change, Command, FieldError, Rejection, RejectionKind, What};
 pub use rscaler_model::{ACTION_BYTES_MAX, STEPS_MAX};
-use rscaler_model::{Action, File, KIB, MIB, Spec};
+use rscaler_model::{Action, DAY, File, KIB, MIB, Spec};
 
 /// The largest encoded row of the state. A checkpoint refuses larger rows, because they could not be read again.
 pub const ROW_BYTES_MAX: usize = rscaler_codec::BYTES_MAX;
@@ -106,6 +108,11 @@ const _: () = assert!(
     (STEPS_MAX * ACTION_BYTES_MAX) as u64 <= OPEN_PLANS_BYTES / 4 * 3 && OPEN_PLANS_BYTES < RUNS_BYTES / 2
 );
 const _: () = assert!(COMMAND_BYTES_MAX < rscaler_codec::BYTES_MAX);
+
+/// How long the rows of a deleted object are kept, for an undo or for the return of its machine.
+pub(crate) const KEPT_FOR: Duration = if cfg!(test) { Duration::from_secs(600) } else { DAY };
+/// The most jump hosts on the way to a host.
+pub(crate) const JUMPS_MAX: usize = 8;
 
 /// A number of bytes as text: `16 MiB`, `1000 bytes`.
 pub fn size_text(bytes: usize) -> String {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use rscaler_model::Name;
 
 use super::BackupProgress;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

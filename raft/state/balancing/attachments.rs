@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::target_groups::{instance_of, is_compared, wants};
-use crate::tasks::shorten;
+use crate::text::shorten;
 use crate::{Notice, State};
 use rscaler_command::{Attachment, Outcome, Rejection, Reply};
 use rscaler_decide::observed_targets::Want;
@@ -26,7 +26,7 @@ impl State {
 
     /// The registration state of a host in the AWS load balancers.
     pub fn attachment(&self, node: &Name) -> &Attachment {
-        &self.scaling.host(node).attachment
+        &self.balancing.host(node).attachment
     }
 
     pub(crate) fn note_attachment(
@@ -41,7 +41,7 @@ impl State {
         if let Attachment::Changing(Some(why)) | Attachment::Withheld(Some(why)) = &mut attachment {
             *why = shorten(why, Scaling::REASON_BYTES_MAX);
         }
-        self.scaling.change_host(node, |host| host.attachment = attachment);
+        self.balancing.change_host(node, |host| host.attachment = attachment);
         Ok(Reply::Done)
     }
 
@@ -61,7 +61,7 @@ impl State {
         withdrawals: &Withdrawals,
         registrations: &BTreeMap<Name, Vec<Registration>>,
     ) -> Outcome {
-        let revision = self.scaling.withdrawals.get(profile).map_or(0, |row| row.revision);
+        let revision = self.balancing.withdrawals.get(profile).map_or(0, |row| row.revision);
         if self.ec2_profile(profile).is_none() || withdrawals.revision != revision {
             return Err(Rejection::stale("the profile is gone, or another leader came first"));
         }
@@ -71,14 +71,14 @@ impl State {
         for (node, registrations) in registrations {
             self.add_registrations(node, registrations);
         }
-        self.scaling
+        self.balancing
             .withdrawals
             .insert(profile.clone(), Withdrawals { revision: revision + 1, ..withdrawals.clone() });
         // Only this command adds rows, so deleting those of deleted profiles here bounds the table.
-        let profiles = self.scaling.withdrawals.iter().map(|(name, _)| name);
+        let profiles = self.balancing.withdrawals.iter().map(|(name, _)| name);
         let deleted: Vec<Name> = profiles.filter(|name| self.ec2_profile(name).is_none()).cloned().collect();
         for name in deleted {
-            self.scaling.withdrawals.remove(&name);
+            self.balancing.withdrawals.remove(&name);
         }
         Ok(Reply::Done)
     }

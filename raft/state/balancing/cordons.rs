@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::HealthGate;
 use crate::State;
 use crate::history::NewFact;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_model::{Actor, Cordon, FactCause, FactDetail, FactType, MachineStage, Name, Origin, Timestamp};
 
@@ -18,24 +18,24 @@ const EXPIRED_MAX: usize = 100;
 impl State {
     /// Returns the cordon of a host, or `None` if it is not cordoned.
     pub fn cordon(&self, node: &Name) -> Option<&Cordon> {
-        self.scaling.cordons.get(node).map(|cordon| &**cordon).filter(|cordon| !cordon.is_over)
+        self.balancing.cordons.get(node).map(|cordon| &**cordon).filter(|cordon| !cordon.is_over)
     }
 
     /// Whether triggers must not run steps for a host. After a cordon ends, they still wait for new readings, because a person may have
     /// fixed the host.
     pub(crate) fn cordon_holds_steps(&self, node: &Name) -> bool {
-        self.scaling.cordons.contains(node)
+        self.balancing.cordons.contains(node)
     }
 
     /// When triggers may run steps for a cordoned node again. `None` if the cordon lasts until a person ends it.
     pub(crate) fn cordon_holds_steps_until(&self, node: &Name) -> Option<Timestamp> {
-        let cordon = self.scaling.cordons.get(node)?;
+        let cordon = self.balancing.cordons.get(node)?;
         let until = cordon.until?;
         Some(if cordon.is_over { until } else { until + self.time_for_new_readings(node) })
     }
 
     pub(crate) fn has_cordons(&self) -> bool {
-        !self.scaling.cordons.is_empty()
+        !self.balancing.cordons.is_empty()
     }
 
     pub(crate) fn cordon_node(
@@ -60,10 +60,10 @@ impl State {
         let new_reason = (!reason.is_empty()).then(|| FactDetail::Reason(cordon.reason.clone()));
         let fact = NewFact::new(FactType::HostCordoned).host(node).lasting(length, now).with(new_reason);
         self.record(origin.clone(), fact);
-        self.change_service(node, |tables| {
-            tables.cordons.insert(node.clone(), cordon);
-            tables.change_host(node, |host| host.health_gate = None);
-            tables.change_application(node, |application| {
+        self.change_service(node, |state| {
+            state.balancing.cordons.insert(node.clone(), cordon);
+            state.balancing.change_host(node, |host| host.health_gate = None);
+            state.change_application(node, |application| {
                 (application.ailing, application.is_unhealthy) = (None, false)
             });
         });
@@ -81,7 +81,7 @@ impl State {
 
     pub(crate) fn uncordon_node(&mut self, origin: &Origin, node: &Name) -> Outcome {
         let cluster = self.node(node).ok_or_else(|| Rejection::not_found("node", node))?.cluster.clone();
-        let is_out = self.cordon(node).is_some() || self.scaling.host(node).stranding.is_some();
+        let is_out = self.cordon(node).is_some() || self.balancing.host(node).stranding.is_some();
         if self.cordon(node).is_some() {
             self.end_cordon(origin.clone(), node, None);
         }
@@ -95,13 +95,16 @@ impl State {
 
     pub(crate) fn expire_cordons(&mut self) {
         let now = self.globals.clock.wall;
-        let over =
-            self.scaling.cordons.iter().filter(|(_, cordon)| cordon.until.is_some_and(|until| until <= now));
+        let over = self
+            .balancing
+            .cordons
+            .iter()
+            .filter(|(_, cordon)| cordon.until.is_some_and(|until| until <= now));
         for node in over.take(EXPIRED_MAX).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             if self.cordon(&node).is_some() {
                 self.end_cordon(Actor::System.into(), &node, Some(FactCause::Expired));
             } else {
-                self.scaling.cordons.remove(&node);
+                self.balancing.cordons.remove(&node);
                 self.release_held_steps();
             }
         }
@@ -114,11 +117,11 @@ impl State {
         let is_tested =
             self.node(node).is_some_and(|host| self.acts_on_health(&host.cluster)) && self.is_set_up(node);
         let until = now + self.time_for_new_readings(node);
-        self.change_service(node, |tables| {
-            if let Some(cordon) = tables.cordons.get_mut(node) {
+        self.change_service(node, |state| {
+            if let Some(cordon) = state.balancing.cordons.get_mut(node) {
                 (cordon.is_over, cordon.until) = (true, Some(until));
             }
-            tables.change_host(node, |host| {
+            state.balancing.change_host(node, |host| {
                 host.health_gate = is_tested.then_some((HealthGate::Returning, now))
             });
         });

@@ -1,5 +1,5 @@
-//! A job with `drain` takes a node out of service for its turn. If the job leaves the node broken, the node is *stranded*: it stays
-//! out until the job succeeds there, or a person says that it is fine.
+//! A job with `drain` takes a node out of service for its *turn*: the time in which the node is in the job's current batch. If the job
+//! leaves the node broken, the node is *stranded*: it stays out until the job succeeds there, or a person says that it is fine.
 
 use std::collections::BTreeSet;
 
@@ -36,11 +36,11 @@ pub(crate) struct Stranding {
 impl State {
     /// The run in whose present batch a node is, if that run drains it.
     pub fn turn_of(&self, node: &Name) -> Option<RunId> {
-        self.scaling.host(node).turn.map(|turn| turn.run)
+        self.balancing.host(node).turn.map(|turn| turn.run)
     }
 
     pub(crate) fn is_drained_by_job(&self, node: &Name) -> bool {
-        self.scaling.host(node).turn.is_some_and(|turn| turn.is_drained)
+        self.balancing.host(node).turn.is_some_and(|turn| turn.is_drained)
     }
 
     /// Returns the hosts that are in a draining batch in the clusters of these hosts, with their runs. Two such runs in one cluster could
@@ -48,7 +48,7 @@ impl State {
     pub(crate) fn turns_beside(&self, batch: &[Name]) -> impl Iterator<Item = (RunId, &Name)> + use<'_> {
         let clusters: BTreeSet<&Name> =
             batch.iter().filter_map(|node| Some(&self.node(node)?.cluster)).collect();
-        let turns = self.scaling.hosts.iter().filter_map(|(node, host)| Some((host.turn?.run, node)));
+        let turns = self.balancing.hosts.iter().filter_map(|(node, host)| Some((host.turn?.run, node)));
         turns.filter(move |(_, node)| self.node(node).is_some_and(|host| clusters.contains(&host.cluster)))
     }
 
@@ -65,7 +65,7 @@ impl State {
             && self.absences(node).iter().all(|absence| {
                 matches!(absence, Absence::Stranded(..) | Absence::Unproven | Absence::Untried)
             });
-        self.scaling.change_host(node, |host| {
+        self.balancing.change_host(node, |host| {
             host.turn = Some(BatchMembership { run, is_drained: false, must_return })
         });
     }
@@ -73,31 +73,31 @@ impl State {
     pub(crate) fn end_turn(&mut self, node: &Name, run: RunId) {
         if self.turn_of(node) == Some(run) {
             self.undrain_node(node);
-            self.change_service(node, |tables| tables.change_host(node, |host| host.turn = None));
+            self.change_service_row(node, |host| host.turn = None);
         }
     }
 
     pub(crate) fn drain_node(&mut self, node: &Name) {
-        let Some(BatchMembership { run, is_drained: false, .. }) = self.scaling.host(node).turn else {
+        let Some(BatchMembership { run, is_drained: false, .. }) = self.balancing.host(node).turn else {
             return;
         };
         self.record(Actor::System, NewFact::new(FactType::HostDrained).host(node).run(run));
-        crate::scaling::versioned::stop_keeping(self, node);
-        self.change_service(node, |tables| {
-            tables.change_host(node, |host| {
+        super::versioned::stop_keeping(self, node);
+        self.change_service(node, |state| {
+            state.balancing.change_host(node, |host| {
                 host.turn = host.turn.map(|turn| BatchMembership { is_drained: true, ..turn });
                 host.health_gate = None;
             });
-            tables.change_application(node, |application| {
+            state.change_application(node, |application| {
                 (application.ailing, application.is_unhealthy) = (None, false)
             });
-            tables.quiet.insert(node.clone(), Timestamp(i64::MAX));
+            state.balancing.quiet.insert(node.clone(), Timestamp(i64::MAX));
         });
         self.release_held_steps();
     }
 
     pub(crate) fn undrain_node(&mut self, node: &Name) {
-        let Some(BatchMembership { run, is_drained: true, .. }) = self.scaling.host(node).turn else {
+        let Some(BatchMembership { run, is_drained: true, .. }) = self.balancing.host(node).turn else {
             return;
         };
         self.record(Actor::System, NewFact::new(FactType::HostUndrained).host(node).run(run));
@@ -105,12 +105,12 @@ impl State {
         let until = now + self.time_for_new_readings(node);
         let is_tested = self.node(node).is_some_and(|host| self.acts_on_health(&host.cluster));
         self.forget_failures_of_machine(node);
-        self.change_service(node, |tables| {
-            tables.change_host(node, |host| {
+        self.change_service(node, |state| {
+            state.balancing.change_host(node, |host| {
                 host.turn = host.turn.map(|turn| BatchMembership { is_drained: false, ..turn });
                 host.health_gate = is_tested.then_some((HealthGate::Returning, now));
             });
-            tables.quiet.insert(node.clone(), until);
+            state.balancing.quiet.insert(node.clone(), until);
         });
     }
 
@@ -121,7 +121,7 @@ impl State {
         // A listed name that no host has may be this host's name from before a rename.
         let mut listed = super::balancers::records(self, cluster).flat_map(|record| &record.listed);
         let has_old_name = self.machine(node).is_none() && listed.any(|name| self.node(name).is_none());
-        let is_unknown = has_old_name || crate::ownership::awaits_hosts(self, cluster);
+        let is_unknown = has_old_name || self.awaits_hosts(cluster);
         has_balancers && (is_unknown || self.is_listed(cluster, node) || !self.is_unlisted(cluster, node))
             || super::target_groups::is_draining(self, node)
     }
@@ -134,7 +134,7 @@ impl State {
 
     pub(crate) fn not_back(&self, node: &Name) -> Option<NotBack> {
         let cluster = &self.node(node)?.cluster;
-        self.scaling.host(node).turn.filter(|turn| turn.must_return)?;
+        self.balancing.host(node).turn.filter(|turn| turn.must_return)?;
         let absences = self.absences(node);
         if !absences.is_empty() {
             return absences.iter().all(is_for_health).then_some(NotBack::NoHealthyReading);
@@ -151,7 +151,7 @@ impl State {
 
     /// The run that has changed a host, and now waits until AWS finds it healthy.
     pub(super) fn run_awaiting_target(&self, node: &Name) -> Option<RunId> {
-        let turn = self.scaling.host(node).turn.filter(|turn| turn.must_return && !turn.is_drained)?;
+        let turn = self.balancing.host(node).turn.filter(|turn| turn.must_return && !turn.is_drained)?;
         let is_changed = self.run(turn.run)?.rollout.as_ref()?.hosts.get(node)?.changed.is_some();
         (is_changed && *self.attachment(node) != Attachment::Attached).then_some(turn.run)
     }
@@ -164,23 +164,23 @@ impl State {
 
     /// Whether the alerts of a host are suppressed. They are while it is drained, and afterwards until it has new readings.
     pub(crate) fn is_quiet(&self, node: &Name) -> bool {
-        self.scaling.quiet.contains(node)
+        self.balancing.quiet.contains(node)
     }
 
     /// When the suppression of a host's alerts ends. Returns `None` while the host is still drained.
     pub(crate) fn quiet_until(&self, node: &Name) -> Option<Timestamp> {
-        self.scaling.quiet.get(node).map(|until| **until).filter(|until| *until != Timestamp(i64::MAX))
+        self.balancing.quiet.get(node).map(|until| **until).filter(|until| *until != Timestamp(i64::MAX))
     }
 
     pub(crate) fn has_quiet_nodes(&self) -> bool {
-        !self.scaling.quiet.is_empty()
+        !self.balancing.quiet.is_empty()
     }
 
     pub(crate) fn expire_quiet_times(&mut self) {
         let now = self.globals.clock.wall;
-        let over = self.scaling.quiet.iter().filter(|(_, until)| ***until <= now).take(EXPIRED_MAX);
+        let over = self.balancing.quiet.iter().filter(|(_, until)| ***until <= now).take(EXPIRED_MAX);
         for node in over.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
-            self.scaling.quiet.remove(&node);
+            self.balancing.quiet.remove(&node);
             self.release_held_steps();
         }
     }
@@ -188,29 +188,27 @@ impl State {
     pub(crate) fn strand(&mut self, node: &Name, run: &Run) {
         let Some(job) = run.job.as_ref().map(|job| job.name.clone()) else { return };
         let stranding = Some(Stranding { run: run.id, job });
-        if self.scaling.host(node).stranding != stranding {
-            self.change_service(node, |tables| tables.change_host(node, |host| host.stranding = stranding));
+        if self.balancing.host(node).stranding != stranding {
+            self.change_service_row(node, |host| host.stranding = stranding);
             self.record(Actor::System, NewFact::new(FactType::HostStranded).host(node).run(run.id));
         }
     }
 
     /// Called when a job has done its work on a node, or has undone it.
     pub(crate) fn end_stranding_by(&mut self, node: &Name, job: &Name) {
-        if self.scaling.host(node).stranding.as_ref().is_some_and(|stranding| stranding.job == *job) {
+        if self.balancing.host(node).stranding.as_ref().is_some_and(|stranding| stranding.job == *job) {
             self.end_stranding(Actor::System.into(), node);
         }
     }
 
     pub(crate) fn end_stranding(&mut self, origin: Origin, node: &Name) {
-        let Some(Stranding { run, .. }) = self.scaling.host(node).stranding.clone() else { return };
+        let Some(Stranding { run, .. }) = self.balancing.host(node).stranding.clone() else { return };
         let now = self.globals.clock.wall;
         let is_tested = self.node(node).is_some_and(|host| self.acts_on_health(&host.cluster))
             && !self.is_drained_by_job(node);
-        self.change_service(node, |tables| {
-            tables.change_host(node, |host| {
-                host.stranding = None;
-                host.health_gate = host.health_gate.or(is_tested.then_some((HealthGate::Returning, now)));
-            });
+        self.change_service_row(node, |host| {
+            host.stranding = None;
+            host.health_gate = host.health_gate.or(is_tested.then_some((HealthGate::Returning, now)));
         });
         self.record(origin, NewFact::new(FactType::HostUnstranded).host(node).run(run));
     }
@@ -218,4 +216,9 @@ impl State {
 
 fn is_for_health(absence: &Absence<'_>) -> bool {
     matches!(absence, Absence::Unproven | Absence::Unhealthy | Absence::Silent | Absence::Failed)
+}
+
+/// Whether a host has been out of service since before this release changed any host. A failure there says little about the release.
+pub(crate) fn was_absent(state: &State, run: RunId, host: &Name) -> bool {
+    state.balancing.host(host).absent_before == Some(run)
 }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::turns::{BatchMembership, Stranding};
-use super::{HealthGate, Host, Leaving};
+use super::HealthGate;
+use super::drains::{BatchMembership, Stranding};
+use super::host::{Backlog, Host, HostRelease, Leaving};
 use crate::golden::row;
 use crate::prefix;
-use crate::scaling::releases::pins::Pins;
-use crate::scaling::releases::versions::{Backlog, HostRelease};
+use crate::releases::pins::Pins;
 use rscaler_codec::golden::Entry;
 use rscaler_command::testing::policy_readings;
 use rscaler_command::{Attachment, PolicyReadings};

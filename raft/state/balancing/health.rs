@@ -1,8 +1,7 @@
 //! Which hosts the health check applies to. The planner judges them.
 
-use super::HealthGate;
+use super::{HealthGate, versioned};
 use crate::State;
-use crate::scaling::versioned;
 use rscaler_model::{MachineStage, Name};
 
 impl State {
@@ -26,7 +25,7 @@ impl State {
     pub(crate) fn await_first_reading(&mut self, cluster: &Name, node: &Name) {
         if self.acts_on_health(cluster) && versioned::has_other_members(self, cluster, node) {
             let now = self.globals.clock.wall;
-            self.scaling.change_host(node, |host| host.health_gate = Some((HealthGate::New, now)));
+            self.balancing.change_host(node, |host| host.health_gate = Some((HealthGate::New, now)));
         }
     }
 
@@ -38,7 +37,7 @@ impl State {
     }
 
     fn is_failing_and_not_retiring(&self, node: &Name) -> bool {
-        let application = self.scaling.application(node);
+        let application = self.application(node);
         (self.is_unhealthy(node) || application.ailing.is_some()) && !application.is_retiring
     }
 
@@ -50,7 +49,7 @@ impl State {
             is_judged
                 && self.cordon(node).is_none()
                 && !self.is_drained_by_job(node)
-                && !(self.scaling.host(node).backlog.is_some() && self.is_catching_up(node))
+                && !(self.balancing.host(node).backlog.is_some() && self.is_catching_up(node))
         })
     }
 }

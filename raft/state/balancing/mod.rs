@@ -1,91 +1,34 @@
 //! Which nodes of a cluster serve. A node is in service unless it has an [`Absence`], and the balancers get those that are.
+//!
+//! `verdict` computes this from the row of a [`host`], its cordon and its drain. `balancers` records the member lists that were sent
+//! to a cluster's own load balancers, and `target_groups` does the same for those of AWS.
 
 mod attachments;
 pub(crate) mod balancers;
 pub(crate) mod cordons;
+pub(crate) mod drains;
+pub(crate) mod frozen;
 #[cfg(test)]
 pub(crate) mod golden;
 mod health;
-pub(crate) mod inheritance;
+pub(crate) mod host;
 #[cfg(test)]
 pub(crate) mod service_test;
 mod silence;
+mod tables;
 pub mod target_groups;
 pub mod traffic;
-pub(crate) mod turns;
 pub(crate) mod verdict;
+pub(crate) mod versioned;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
-use self::turns::{BatchMembership, Stranding};
-use super::releases::catch_up::InstallFailure;
-use super::releases::key_changes::KeyChange;
-use super::releases::versions::{Backlog, HostRelease};
-use super::versioned;
+use self::host::Host;
+pub(super) use self::tables::Tables;
 use crate::{Notice, State};
-use rscaler_command::Attachment;
 pub(crate) use rscaler_model::health::HealthGate;
-use rscaler_model::health::HealthNotes;
-use rscaler_model::{
-    Application, Cluster, Cordon, Kind, Name, Node, Object, RunId, Service, Timestamp, level, stored,
-};
-
-/// The stored service state of a host: its health, its releases, and its registration in load balancers.
-#[stored(fields = 7)]
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Host {
-    /// Used only if the host has no machine. Otherwise the machine's row has this state.
-    pub(crate) application: Application,
-    /// Why it needs a healthy reading before it serves, and since when.
-    pub(crate) health_gate: Option<(HealthGate, Timestamp)>,
-    /// The installed release of each job.
-    pub(crate) releases: BTreeMap<Name, HostRelease>,
-    /// Set if it has missed a release, and does not serve until it has that.
-    pub(crate) backlog: Option<Backlog>,
-    pub(crate) attachment: Attachment,
-    /// When its provider announced that it takes the machine back.
-    pub(crate) notice: Option<Timestamp>,
-    pub(crate) leaving: Leaving,
-    #[since(level::ROLLOUTS)]
-    pub(crate) turn: Option<BatchMembership>,
-    #[since(level::ROLLOUTS)]
-    pub(crate) stranding: Option<Stranding>,
-    #[since(level::PLANS)]
-    pub(crate) notes: HealthNotes,
-    /// The address that the provider of its machine listed last. It is stored once the host is edited.
-    #[since(level::PLANS)]
-    pub(crate) listed_address: Option<String>,
-    #[since(level::PLANS)]
-    pub(crate) install_failure: Option<InstallFailure>,
-    /// The last run of a release that found it out of service.
-    #[since(level::PLANS)]
-    pub(crate) absent_before: Option<RunId>,
-    /// The SSH keys that a person has deleted. They identify the machine that has the host's releases, and are kept until the host has keys
-    /// again.
-    #[since(level::PLANS)]
-    pub(crate) forgotten_keys: Vec<String>,
-    /// Set from when all its SSH keys are replaced until it is known which releases it has.
-    #[since(level::PLANS)]
-    pub(crate) key_change: Option<KeyChange>,
-    /// What the planner remembers about it. `apply` never decodes this.
-    #[since(level::GUARD)]
-    pub(crate) record: Vec<u8>,
-}
-
-/// What is known about the work of a node that is being removed.
-#[stored(fields = 3)]
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Leaving {
-    /// When its balancers stopped sending it work.
-    pub(crate) unlisted_at: Option<Timestamp>,
-    /// The time of its last sample that showed work.
-    pub(crate) busy_at: Option<Timestamp>,
-    /// Whether it has been shown to be idle, or a person has said so.
-    pub(crate) is_idle: bool,
-}
+use rscaler_model::{Cluster, Cordon, Kind, Name, Node, Object, RunId, Service, level};
 
 /// Why a node is out of service.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -140,7 +83,7 @@ impl State {
     pub fn is_managed(&self, cluster: &Name) -> bool {
         self.policy_of(cluster).is_some()
             || self.has_own_service(cluster)
-            || self.scaling.releases.contains(cluster)
+            || self.releases.by_cluster().contains(cluster)
     }
 
     pub(crate) fn own_service_of(&self, cluster: &Name) -> Service<'_> {
@@ -174,16 +117,11 @@ impl State {
         versioned::has_fault(self, host)
     }
 
-    /// Cancels the replacement of these hosts, so that their successors leave instead.
-    pub(super) fn cancel_replacement(&mut self, cluster: &Name, hosts: &[Name]) {
-        versioned::keep_machines(self, cluster, hosts);
-    }
-
     /// Applies a change that may take a host out of service or bring it back. If the host comes back, the machine that was launched in its
     /// place leaves.
-    pub(crate) fn change_service(&mut self, node: &Name, change: impl FnOnce(&mut super::Tables)) {
+    pub(crate) fn change_service(&mut self, node: &Name, change: impl FnOnce(&mut State)) {
         let was_aside = !self.is_capacity(node);
-        change(&mut self.scaling);
+        change(self);
         let Some(cluster) = self.node(node).map(|host| host.cluster.clone()) else { return };
         let is_unmarked = self.machine(node).is_none_or(|machine| machine.replace.is_none());
         if was_aside && is_unmarked && self.is_in_service(node) && self.acting_policy(&cluster).is_ok() {
@@ -191,6 +129,11 @@ impl State {
         }
         self.notify(Notice::Machine(node.clone()));
         self.notify(Notice::Scaling(cluster));
+    }
+
+    /// Like [`State::change_service`], for a change of the host's row alone.
+    pub(crate) fn change_service_row(&mut self, node: &Name, change: impl FnOnce(&mut Host)) {
+        self.change_service(node, |state| state.balancing.change_host(node, change));
     }
 
     /// Called when a node was created, changed or deleted.
@@ -207,18 +150,18 @@ impl State {
         }
         if let Some(left) = &left {
             let awaiting = self.run_awaiting_target(name);
-            self.scaling.hosts.remove(name);
+            self.balancing.hosts.remove(name);
             if let Some(run) = awaiting
                 && !self.own_service_of(left).target_groups.is_empty()
             {
                 self.fail_lost_host(run, name);
             }
-            self.scaling.quiet.remove(name);
-            super::releases::versioned::host_left(self, left, name);
+            self.balancing.quiet.remove(name);
+            self.forget_in_releases(left, name);
             self.forget_in_rollouts(name);
         }
         match joined {
-            None => drop(self.scaling.cordons.remove(name)),
+            None => drop(self.balancing.cordons.remove(name)),
             Some(joined) if self.machine(name).is_none() => {
                 self.forget_removal(&joined, name);
                 self.await_first_reading(&joined, name);
@@ -231,16 +174,16 @@ impl State {
     /// Called when a cluster or its policy has changed. Forgets what was measured or sent for the service that it had `before`.
     pub(crate) fn service_changed(&mut self, cluster: &Name, before: Service<'_>, after: Service<'_>) {
         if before.unhealthy != after.unhealthy {
-            self.scaling.readings.remove(cluster);
+            self.scaling.forget_readings(cluster);
         }
         let is_tested = self.acts_on_health(cluster);
         if before.unhealthy != after.unhealthy || before.unhealthy.is_some() && !is_tested {
             for node in self.nodes_of(cluster).cloned().collect::<Vec<_>>() {
                 if before.unhealthy != after.unhealthy {
-                    self.scaling.change_application(&node, |application| {
+                    self.change_application(&node, |application| {
                         (application.ailing, application.is_unhealthy) = (None, false)
                     });
-                    self.scaling.change_host(&node, |host| {
+                    self.balancing.change_host(&node, |host| {
                         if !host.notes.is_needed {
                             host.record.clear();
                         }
@@ -253,10 +196,8 @@ impl State {
                         }
                     });
                 }
-                if !is_tested && self.scaling.host(&node).health_gate.is_some() {
-                    self.change_service(&node, |tables| {
-                        tables.change_host(&node, |host| host.health_gate = None)
-                    });
+                if !is_tested && self.balancing.host(&node).health_gate.is_some() {
+                    self.change_service_row(&node, |host| host.health_gate = None);
                 }
             }
         }

@@ -6,13 +6,12 @@ use std::sync::Arc;
 use rscaler_command::Attachment;
 use rscaler_decide::observed_targets::{Host, Membership, Source, Want};
 use rscaler_model::target_groups::{Withdrawal, Withdrawals};
-use rscaler_model::{Balancer, Cluster, FollowedTag, Kind, Machine, MachineSource, Name, Registration};
+use rscaler_model::{
+    Balancer, Cluster, Ec2Profile, FollowedTag, Kind, Machine, MachineSource, Name, Registration,
+};
 
-use super::Absence;
+use super::{Absence, versioned};
 use crate::State;
-use crate::scaling::machine_facts::balancers;
-use crate::scaling::ownership::awaits_provider;
-use crate::scaling::versioned;
 
 /// How many failed attempts to catch up a new instance makes before it serves again without the release.
 const TRIES_MAX: u32 = 5;
@@ -22,7 +21,7 @@ pub fn hosts_by_profile(state: &State) -> BTreeMap<Name, Vec<Host>> {
     let mut all = BTreeMap::<Name, Vec<Host>>::new();
     for (profile, _) in state.objects_of(Kind::Ec2Profile) {
         let has_addresses = state
-            .scaling
+            .balancing
             .withdrawals
             .get(profile)
             .is_some_and(|withdrawals| !withdrawals.addresses.is_empty());
@@ -55,19 +54,19 @@ pub fn hosts_by_profile(state: &State) -> BTreeMap<Name, Vec<Host>> {
 
 /// The changes at AWS that rscaler has made with a profile, and has yet to undo.
 pub fn withdrawals(state: &State, profile: &Name) -> Withdrawals {
-    state.scaling.withdrawals.get(profile).map(|row| Withdrawals::clone(row)).unwrap_or_default()
+    state.balancing.withdrawals.get(profile).map(|row| Withdrawals::clone(row)).unwrap_or_default()
 }
 
 /// Whether rscaler still needs a profile to bring back an instance, or to restore a size limit.
 pub fn has_changes_to_undo(state: &State, profile: &Name) -> bool {
-    let row = state.scaling.withdrawals.get(profile);
+    let row = state.balancing.withdrawals.get(profile);
     row.is_some_and(|row| !(row.instances.is_empty() && row.minimums.is_empty() && row.maximums.is_empty()))
 }
 
 /// How rscaler has taken a host out of its cluster's target groups, and through which profile.
 pub fn withdrawal_of<'a>(state: &'a State, node: &Name) -> Option<(&'a Name, &'a Withdrawal)> {
     let mut rows =
-        state.scaling.withdrawals.iter().filter(|(profile, _)| state.ec2_profile(profile).is_some());
+        state.balancing.withdrawals.iter().filter(|(profile, _)| state.ec2_profile(profile).is_some());
     rows.find_map(|(profile, row)| Some((profile, row.instances.get(instance_of(state, node)?)?)))
 }
 
@@ -162,7 +161,7 @@ fn has_failed_unchanged(state: &State, node: &Name, tries: u32) -> bool {
 
 /// How often an instance has failed to catch up. `None` unless it lacks a release, has target groups, and was launched by others.
 fn failed_installs(state: &State, node: &Name) -> Option<u32> {
-    let backlog = state.scaling.host(node).backlog.as_ref()?;
+    let backlog = state.balancing.host(node).backlog.as_ref()?;
     if state.machine(node).is_none() && has_target_groups(state, node) {
         Some(backlog.failures)
     } else {
@@ -201,14 +200,6 @@ fn reported_attachment<'a>(state: &'a State, node: &Name) -> Option<&'a Attachme
     versioned::reads_targets(state).then(|| state.attachment(node))
 }
 
-/// Where a machine of a restored backup is registered, until it is reclaimed.
-pub(crate) fn disowned_registrations<'a>(state: &'a State, node: &Name) -> Option<&'a Vec<Registration>> {
-    if !versioned::reads_targets(state) || state.disowned_machine(node).is_none() {
-        return None;
-    }
-    state.scaling.disowned.get(node)?.row.facts.as_ref()?.registered.as_ref()
-}
-
 fn machine_of<'a>(state: &'a State, node: &Name) -> Option<&'a Arc<Machine>> {
     state.machine(node).or_else(|| state.disowned_machine(node))
 }
@@ -239,7 +230,7 @@ fn can_catch_up(state: &State, node: &Name) -> bool {
 
 fn is_pausing(state: &State, node: &Name) -> bool {
     state
-        .scaling
+        .balancing
         .host(node)
         .backlog
         .as_ref()
@@ -276,7 +267,7 @@ fn profile_of_host(state: &State, node: &Name) -> Option<Name> {
 }
 
 pub(super) fn wants<'a>(state: &State, cluster: &Name, nodes: Vec<&'a Name>) -> BTreeMap<&'a Name, Want> {
-    if awaits_provider(state, cluster) {
+    if state.awaits_provider(cluster) {
         return nodes.into_iter().map(|node| (node, Want::Unchanged)).collect();
     }
     let members = state.members_of(cluster);
@@ -370,7 +361,7 @@ fn memberships(state: &State, cluster: &Name, node: &Name, instance: &str) -> Ve
     let profile = machine_of(state, node).and_then(|machine| state.profile_of(machine));
     let of_profile: Vec<Balancer> = profile.into_iter().flat_map(balancers).collect();
     let registered = state.machine_facts(node).and_then(|facts| facts.registered.as_ref());
-    let mut stored = registered.or(disowned_registrations(state, node)).cloned().unwrap_or_else(|| {
+    let mut stored = registered.or(state.disowned_registrations(node)).cloned().unwrap_or_else(|| {
         // Earlier rscaler releases stored no registrations, and registered targets only by their instance id.
         of_profile
             .iter()
@@ -395,3 +386,8 @@ fn memberships(state: &State, cluster: &Name, node: &Name, instance: &str) -> Ve
 #[cfg(test)]
 #[path = "target_groups_test.rs"]
 mod tests;
+
+pub(crate) fn balancers(profile: &Ec2Profile) -> impl Iterator<Item = Balancer> {
+    let classic = profile.load_balancers.iter().cloned().map(Balancer::Classic);
+    classic.chain(profile.target_groups.iter().cloned().map(Balancer::TargetGroup))
+}

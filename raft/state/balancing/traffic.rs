@@ -6,7 +6,7 @@ use rscaler_model::holds::NotBack;
 
 use super::{Absence, balancers};
 use crate::State;
-use crate::releases::rollbacks::is_rollback;
+use crate::release_source::is_rollback;
 
 /// How far a host has returned to its balancers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,7 +30,7 @@ pub fn of(state: &State, host: &Name) -> Traffic {
     if is_kept_out_by_aws || !absences.iter().all(is_for_health) {
         return Traffic::Withheld;
     }
-    let Some(turn) = state.scaling.host(host).turn else { return Traffic::Full };
+    let Some(turn) = state.balancing.host(host).turn else { return Traffic::Full };
     let why = match absences.first() {
         Some(Absence::Unproven | Absence::Untried) => return Traffic::Pending(NotBack::NoHealthyReading),
         // It was unhealthy before its turn, and the job has not cured it.

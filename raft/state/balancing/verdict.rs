@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rscaler_model::health::{CheckResult, Health, HealthGate, Verdict};
-use rscaler_model::{Machine, MachineStage, Name};
+use rscaler_model::{Machine, MachineStage, Name, ReplaceReason};
 
-use super::{Absence, Host};
+use super::Absence;
+use super::host::Host;
 use crate::State;
-use crate::scaling::healing::is_given_up_for_dead;
 
 pub(crate) fn health(row: &Host, machine: Option<&Arc<Machine>>) -> Health {
     let application = machine.map_or(row.application, |machine| machine.application);
@@ -23,7 +23,7 @@ pub(crate) fn health(row: &Host, machine: Option<&Arc<Machine>>) -> Health {
 }
 
 pub(crate) fn of(state: &State, host: &Name) -> Verdict {
-    of_rows(state, host, state.scaling.host(host), state.machine(host))
+    of_rows(state, host, state.balancing.host(host), state.machine(host))
 }
 
 pub(crate) fn of_rows(state: &State, host: &Name, row: &Host, machine: Option<&Arc<Machine>>) -> Verdict {
@@ -66,7 +66,7 @@ fn out_of_service(row: &Host, machine: Option<&Arc<Machine>>) -> Option<Verdict>
 }
 
 pub(crate) fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> {
-    let row = state.scaling.host(host);
+    let row = state.balancing.host(host);
     let machine = state.machine(host);
     let mut all = Vec::from_iter(state.cordon(host).map(Absence::Cordoned));
     all.extend(row.turn.filter(|turn| turn.is_drained).map(|turn| Absence::Drained(turn.run)));
@@ -84,15 +84,10 @@ pub(crate) fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> {
         Verdict::Silent => Absence::Silent,
         _ => Absence::Failed,
     }));
-    if all.is_empty() && awaits_key(state, host) {
+    if all.is_empty() && state.is_out_until_identified(host) {
         all.push(Absence::Untried);
     }
     all
-}
-
-/// Whether a host stays out of service until its SSH key has shown which machine it is.
-pub(crate) fn awaits_key(state: &State, host: &Name) -> bool {
-    crate::identity::may_have_orders(state, host) || crate::identity::may_be_rebuilt(state, host)
 }
 
 pub(crate) fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name> {
@@ -115,12 +110,12 @@ fn is_member(state: &State, host: &Name) -> bool {
 
 /// Whether the planner keeps a host in the balancers although it is out of service.
 pub fn is_kept(state: &State, host: &Name) -> bool {
-    state.scaling.host(host).notes.is_needed
+    state.balancing.host(host).notes.is_needed
 }
 
 /// Stops keeping a host in the balancers, so that the planner's guard decides again. The host's reason to be out of service has changed.
 pub(crate) fn stop_keeping(state: &mut State, host: &Name) {
-    state.scaling.change_host(host, |row| row.notes.is_needed = false);
+    state.balancing.change_host(host, |row| row.notes.is_needed = false);
 }
 
 /// Whether the balancers of a new host, those at AWS included, have other hosts to send requests to.
@@ -135,13 +130,13 @@ pub(crate) fn has_other_members(state: &State, cluster: &Name, host: &Name) -> b
 
 /// Whether a host is cordoned, stranded or outdated.
 pub(crate) fn is_out_by_order(state: &State, host: &Name) -> bool {
-    let row = state.scaling.host(host);
+    let row = state.balancing.host(host);
     row.backlog.is_some() || row.stranding.is_some() || state.cordon(host).is_some()
 }
 
 /// Whether a host counts towards the desired number.
 pub(crate) fn is_capacity(state: &State, host: &Name) -> bool {
-    is_expected_to_serve(state.scaling.host(host), state.machine(host)) && !is_out_by_order(state, host)
+    is_expected_to_serve(state.balancing.host(host), state.machine(host)) && !is_out_by_order(state, host)
 }
 
 /// Whether a host serves or should serve soon. That includes a new host and a host in a job's batch.
@@ -157,7 +152,7 @@ pub(crate) fn has_fault(state: &State, host: &Name) -> bool {
 /// Whether a machine is healthy, and has passed its cluster's health check after its warm-up.
 pub(crate) fn is_proven(state: &State, cluster: &Name, host: &Name) -> bool {
     of(state, host) == Verdict::Healthy
-        && (state.scaling.application(host).is_proven || !state.checks_health(cluster))
+        && (state.application(host).is_proven || !state.checks_health(cluster))
 }
 
 /// The hosts that are compared with the policy's `min` if a person removes `host`. Removing a broken host costs no capacity.
@@ -175,4 +170,14 @@ pub(crate) fn needs_sign(state: &State, host: &Name) -> bool {
     of(state, host) != Verdict::Healthy
         || has_failing_reading(state, host)
         || state.machine(host).is_some_and(|machine| !machine.application.is_proven)
+}
+
+/// Whether a machine is being replaced because nothing can run there any more.
+pub(crate) fn is_given_up_for_dead(machine: &Machine) -> bool {
+    matches!(machine.replace, Some(ReplaceReason::Unreachable | ReplaceReason::Impaired))
+}
+
+/// Whether a host is cordoned or stranded.
+pub(crate) fn has_orders(state: &State, node: &Name) -> bool {
+    state.cordon(node).is_some() || state.balancing.host(node).stranding.is_some()
 }

@@ -6,11 +6,13 @@ mod predicates;
 use crate::{State, triggers};
 use rscaler_model::level;
 
-/// Adapts the state when the level in the log has just risen from `before`.
-pub(crate) fn upgrade(state: &mut State, before: u16) {
-    if state.level_in_log() >= level::SERVICES {
-        state.globals.services_since.get_or_insert(state.globals.clock.wall);
+impl State {
+    /// Adapts the state when the level in the log has just risen from `before`.
+    pub(crate) fn upgrade_state(&mut self, before: u16) {
+        if self.level_in_log() >= level::SERVICES {
+            self.globals.services_since.get_or_insert(self.globals.clock.wall);
+        }
+        triggers::frozen::upgrade(self, before);
+        crate::releases::frozen::upgrade(self, before);
     }
-    triggers::frozen::upgrade(state, before);
-    crate::releases::frozen::upgrade(state, before);
 }

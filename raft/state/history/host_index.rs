@@ -6,10 +6,10 @@ use rscaler_model::{Event, EventId, EventKind, Kind, Name, RunId, RunOwner, Task
 
 use crate::State;
 
-pub(super) type Tasks = BTreeSet<(RunId, TaskId)>;
+pub(crate) type Tasks = BTreeSet<(RunId, TaskId)>;
 
 #[derive(Default)]
-pub(super) struct HostIndex {
+pub(crate) struct HostIndex {
     /// Under `None` are the tasks that act on all hosts of their step, such as playbooks. Each owner has its own list, so that a
     /// busy one does not hide the others.
     tasks: BTreeMap<Option<Name>, BTreeMap<RunOwner, Tasks>>,
@@ -35,18 +35,18 @@ impl HostIndex {
     }
 
     /// Newest first.
-    pub(super) fn window_edits(&self) -> impl Iterator<Item = EventId> {
+    pub(crate) fn window_edits(&self) -> impl Iterator<Item = EventId> {
         self.window_edits.iter().rev().copied()
     }
 
     /// Newest first.
-    pub(super) fn events_of(&self, kind: Kind, name: &Name) -> impl Iterator<Item = EventId> + use<'_> {
+    pub(crate) fn events_of(&self, kind: Kind, name: &Name) -> impl Iterator<Item = EventId> + use<'_> {
         let keys = (kind, name.clone(), EventId(0))..=(kind, name.clone(), EventId(u64::MAX));
         self.events.range(keys).rev().map(|(.., id)| *id)
     }
 
     /// One list for each owner.
-    pub(super) fn tasks_of(&self, host: Option<&Name>) -> impl Iterator<Item = &Tasks> + use<'_> {
+    pub(crate) fn tasks_of(&self, host: Option<&Name>) -> impl Iterator<Item = &Tasks> + use<'_> {
         self.tasks.get(&host.cloned()).into_iter().flat_map(BTreeMap::values)
     }
 }

@@ -5,23 +5,19 @@
 pub(super) mod events;
 #[cfg(test)]
 pub(super) mod golden;
-pub mod host_history;
 mod host_index;
 mod incident_events;
 pub(super) mod logged;
 mod new_fact;
 pub(super) mod old_events;
 pub(super) mod retention;
-mod stays;
-mod subjects;
+pub(super) mod subjects;
 mod tables;
 
 #[cfg(test)]
 mod audit_test;
 #[cfg(test)]
 mod facts_test;
-#[cfg(test)]
-mod host_history_test;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

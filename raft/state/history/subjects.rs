@@ -5,7 +5,6 @@ use std::sync::Arc;
 use rscaler_model::{Event, EventId, EventKind, Fact, Name, Run, Target};
 
 use crate::State;
-use crate::incidents::Place;
 
 pub(super) fn complete(state: &State, kind: &EventKind, fact: &mut Fact) {
     let run = add_run(state, kind, fact);
@@ -62,7 +61,7 @@ fn only_host(run: &Run) -> Option<&Name> {
     })
 }
 
-pub(super) fn only_cluster(run: &Run) -> Option<&Name> {
+pub(crate) fn only_cluster(run: &Run) -> Option<&Name> {
     run.scope.cluster.as_ref().or_else(|| match only_target(run)? {
         Target::Selected(selector) => selector.cluster.as_ref(),
         _ => None,
@@ -81,7 +80,7 @@ fn incident_of(state: &State, kind: &EventKind, fact: &Fact) -> Option<u64> {
     let (EventKind::TriggerFired { trigger, .. } | EventKind::TriggerRecovered(trigger)) = kind else {
         return None;
     };
-    let at_place = state.incident_at(trigger, Place::of(fact.host.as_ref(), fact.cluster.as_ref()));
+    let at_place = state.incident_at_place_of(trigger, fact);
     if at_place.is_some() || fact.host.is_some() || matches!(kind, EventKind::TriggerFired { .. }) {
         return at_place;
     }

@@ -5,9 +5,9 @@ use rscaler_model::{Event, EventId};
 use super::Retention;
 use super::host_index::HostIndex;
 use super::incident_events::IncidentEvents;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {
@@ -20,5 +20,11 @@ tables! {
         retention: Retention,
         incident_events: IncidentEvents,
         by_host: HostIndex,
+    }
+}
+
+impl Tables {
+    pub(crate) fn by_host(&self) -> &HostIndex {
+        &self.by_host
     }
 }

@@ -5,15 +5,14 @@
 pub(crate) mod frozen;
 #[cfg(test)]
 pub(crate) mod golden;
-mod window_names;
 
 use crate::State;
 use crate::triggers::windows::{OpenWindows, WindowTarget};
 use rscaler_model::holds::{HoldReport, StepWait, StepWaitReport, TaskWait, TriggerHold};
 use rscaler_model::{AlarmReport, Alert, Held, Kind, Name, RunId, Subject, TaskId, Timestamp, WindowPart};
 
-pub(crate) use window_names::hold_named;
-pub use window_names::window_name;
+use crate::triggers::window_names::hold_named;
+pub use crate::triggers::window_names::window_name;
 
 /// For each of these alerts of a trigger, what holds back its messages.
 pub fn of_messages<'a>(
@@ -55,6 +54,14 @@ pub fn of_run(state: &State, id: RunId) -> Option<StepWaitReport> {
 /// Why a queued task has no peer yet. Looks at all peers, and is not for use in `apply`.
 pub fn of_task(state: &State, id: TaskId) -> Option<TaskWait> {
     state.task_wait(id)
+}
+
+impl State {
+    /// For each of these alerts of a trigger, the maintenance window that holds back its messages.
+    pub fn mutes_of<'a>(&self, trigger: &Name, alerts: impl Iterator<Item = &'a Alert>) -> Vec<Option<Name>> {
+        let reports = of_messages(self, trigger, alerts);
+        reports.into_iter().map(|report| Some(window_name(&report?.hold))).collect()
+    }
 }
 
 fn active_subjects<'a>(state: &'a State, trigger: &'a Name) -> impl Iterator<Item = &'a Subject> {

@@ -1,7 +1,7 @@
 //! Which runs a host's history has, and which of them an incident keeps.
 #![allow(clippy::unwrap_used)]
 
-use super::host_history;
+use crate::host_history;
 use crate::testing::*;
 use rscaler_command::EndingResult;
 use rscaler_model::*;

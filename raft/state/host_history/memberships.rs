@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::{Event, EventKind, Kind, Name, Node, Object, Revision, Timestamp};
 
-use super::host_history::events_of;
+use super::events_of;
 use crate::State;
 
 static NO_LABELS: BTreeMap<String, String> = BTreeMap::new();

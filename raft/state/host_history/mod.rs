@@ -2,6 +2,10 @@
 //!
 //! `apply` calls [`runs_before`], so a change of what it returns is a change of a rule.
 
+#[cfg(test)]
+mod host_history_test;
+mod memberships;
+
 use std::cell::LazyCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,9 +17,9 @@ use rscaler_model::{
     TaskId, TaskState, Timestamp, short_line, step_title,
 };
 
-pub use super::stays::{Stay, Stays};
-use super::subjects::only_cluster;
+pub use self::memberships::{Stay, Stays};
 use crate::State;
+use crate::history::subjects::only_cluster;
 use crate::task_facts::{checkpoint, failed_hosts};
 
 /// An incident keeps at most this many earlier runs, chosen from the last few of each person, schedule or trigger.
@@ -90,17 +94,17 @@ pub fn events_of<'a>(
     kind: Kind,
     name: &Name,
 ) -> impl Iterator<Item = &'a Arc<Event>> + use<'a> {
-    state.history.by_host.events_of(kind, name).filter_map(|id| state.event(id))
+    state.history.by_host().events_of(kind, name).filter_map(|id| state.event(id))
 }
 
 /// The edits of all maintenance windows, newest first.
 pub fn window_edits(state: &State) -> impl Iterator<Item = &Arc<Event>> {
-    state.history.by_host.window_edits().filter_map(|id| state.event(id))
+    state.history.by_host().window_edits().filter_map(|id| state.event(id))
 }
 
 /// Whether it is certain that a run has failed on a host before it started anything there.
 pub fn has_not_started_on(state: &State, run: &Run, host: &Name) -> bool {
-    let index = &state.history.by_host;
+    let index = state.history.by_host();
     let of_run = (run.id, TaskId(0))..=(run.id, TaskId(u64::MAX));
     let lists = index.tasks_of(Some(host)).chain(index.tasks_of(None));
     let tasks = lists.flat_map(|tasks| tasks.range(of_run.clone())).filter_map(|(_, id)| state.task(*id));
@@ -138,7 +142,7 @@ fn last_runs_on<'a>(
     since: Timestamp,
     of_each: usize,
 ) -> Vec<ReachedRun<'a>> {
-    let index = &state.history.by_host;
+    let index = state.history.by_host();
     let stays = LazyCell::new(|| Stays::of(state, host));
     let mut by_run: BTreeMap<RunId, Vec<&Task>> = BTreeMap::new();
     for tasks in index.tasks_of(Some(host)).chain(index.tasks_of(None)) {

@@ -3,14 +3,14 @@
 use rscaler_model::{HostKeyPolicy, Kind, Name};
 
 use super::changes::{ArrivedHost, HostChanges, await_key, cluster_uid_of};
-use super::{Departure, Lookup, awaits_key};
+use super::{Departure, Lookup, awaits_key, inheritance};
 use crate::State;
+use crate::balancing::verdict::has_orders;
 use crate::releases::key_changes;
-use crate::scaling::service::inheritance;
 
 /// Whether a host that is being deleted leaves anything that a later host could inherit.
 pub(super) fn may_have_heir(state: &State, deleted: &Departure, changes: &HostChanges) -> bool {
-    !changes.arrived.is_empty() || !deleted.keys.is_empty() || inheritance::has_orders(state, &deleted.name)
+    !changes.arrived.is_empty() || !deleted.keys.is_empty() || has_orders(state, &deleted.name)
 }
 
 /// Treats the heir of a departure as that machine until its host key confirms or disproves this.

@@ -6,10 +6,14 @@ use std::sync::Arc;
 use rscaler_model::{FollowedInventory, FollowedTag, HostPath, Kind, Name, Node, Object, Origin};
 
 use super::arrivals::pinned_keys;
-use super::{Arrival, CANDIDATES_MAX, Departure, DepartureCause, KEY_WAIT, Lookup, mutes, versioned};
+use super::{
+    Arrival, CANDIDATES_MAX, Departure, DepartureCause, KEY_WAIT, Lookup, inheritance, mutes, versioned,
+};
+use crate::balancing::balancers;
+use crate::balancing::host::Host;
+use crate::limits::KEPT_FOR;
 use crate::messages::detached;
-use crate::objects::dependent_rows::KEPT_FOR;
-use crate::scaling::service::{Host, balancers, inheritance};
+use crate::releases::installed::take_releases;
 use crate::{Preview, State};
 
 /// The hosts that one request deletes, creates, or gives another address.
@@ -176,7 +180,7 @@ impl HostChanges {
             }
             mutes::take(state, &departure, &departure.name);
             inheritance::take_orders(state, &departure.name, &departure.stay);
-            inheritance::take_releases(state, &departure.name);
+            take_releases(state, &departure.name);
             let is_pruned = departure.cause == DepartureCause::Unlisted && self.is_by_person;
             if departure.cause != DepartureCause::Deleted && !is_pruned || heir.is_some() {
                 unwatched.insert(departure.name.clone());

@@ -6,9 +6,9 @@ use rscaler_model::*;
 use rscaler_series::labelled::{write_set, write_target};
 use rscaler_series::{At, KeyRef};
 
-use crate::objects::dependent_rows::KEPT_FOR;
+use crate::balancing::service_test::{cordon, log_in};
+use crate::limits::KEPT_FOR;
 use crate::scaling::application_test::{cluster_of, fail, only, start_release, work};
-use crate::scaling::service::service_test::{cordon, log_in};
 use crate::testing::*;
 
 pub(super) const ALL: &str = "cordon mute trust release";
@@ -457,7 +457,7 @@ fn pruned_site(others: u32) -> Driver {
 
 pub(super) fn last_list(driver: &mut Driver) -> Vec<String> {
     work(driver, "nothing");
-    let records = crate::scaling::service::balancers::records(&driver.state, &name("web"));
+    let records = crate::balancing::balancers::records(&driver.state, &name("web"));
     records.flat_map(|record| record.sent.keys()).map(Name::to_string).collect()
 }
 

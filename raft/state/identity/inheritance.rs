@@ -1,22 +1,17 @@
-//! Moves the service state of a machine from one host to another, for [`crate::identity`]. A host's *orders* are its cordon and its
-//! stranding.
+//! Moves the service state of a machine from one host to another. A host's *orders* are its cordon and its stranding.
 
 use rscaler_model::health::HealthNotes;
 use rscaler_model::{Application, Elapsed, Kind, Name};
 
-use super::Host;
-use super::turns::Stranding;
 use crate::State;
+use crate::balancing::drains::Stranding;
+use crate::balancing::host::Host;
 use crate::releases::installed::note_rebuild;
 use crate::scaling::dependent_rows::Stay;
 
-pub(crate) fn has_orders(state: &State, node: &Name) -> bool {
-    state.cordon(node).is_some() || state.scaling.host(node).stranding.is_some()
-}
-
 /// Whether a job has the host in its batch, or installs a missed release on it.
 pub(crate) fn is_busy(state: &State, node: &Name) -> bool {
-    state.turn_of(node).is_some() || state.scaling.application(node).catch_up.is_some()
+    state.turn_of(node).is_some() || state.application(node).catch_up.is_some()
 }
 
 /// Whether an open run would lose the host if it were renamed now.
@@ -27,20 +22,20 @@ pub fn is_worked_on(state: &State, node: &Name) -> bool {
 /// Returns the job that has drained a host and would continue without it if the host left. Returns `None` for a release, because a host
 /// that misses a release catches up and need not be stranded.
 pub(crate) fn unfinished_job(state: &State, node: &Name) -> Option<Stranding> {
-    let turn = state.scaling.host(node).turn.filter(|turn| turn.is_drained)?;
+    let turn = state.balancing.host(node).turn.filter(|turn| turn.is_drained)?;
     let run = state.run(turn.run).filter(|run| state.cluster_released_by(run).is_none())?;
     Some(Stranding { run: run.id, job: run.job.as_ref()?.name.clone() })
 }
 
 /// The health and the releases of a host, unless a job is changing them.
 pub(crate) fn settled_service(state: &State, node: &Name) -> Option<Host> {
-    (!is_busy(state, node)).then(|| state.scaling.host(node).clone())
+    (!is_busy(state, node)).then(|| state.balancing.host(node).clone())
 }
 
 /// Gives a renamed host its previous service state, if it is still in the same cluster and no job works on it.
 pub(crate) fn continue_service(state: &mut State, node: &Name, stay: &Stay, service: &Host) {
     if is_in_cluster_of(state, node, stay) && !is_busy(state, node) {
-        state.change_service(node, |tables| tables.change_host(node, |host| host.clone_from(service)));
+        state.change_service_row(node, |host| host.clone_from(service));
     }
 }
 
@@ -50,52 +45,37 @@ pub(crate) fn give_orders(state: &mut State, node: &Name, stay: &Stay) {
     if let Some(cordon) = &stay.cordon
         && state.cordon(node).is_none()
     {
-        state.change_service(node, |tables| _ = tables.cordons.insert(node.clone(), cordon.clone()));
+        state.change_service(node, |state| state.balancing.put_cordon(node, cordon.clone()));
         state.leave_out_waiting_tasks(node);
     }
     if stay.stranding.is_some() && is_in_cluster_of(state, node, stay) {
-        state.change_service(node, |tables| {
-            tables.change_host(node, |host| host.stranding.clone_from(&stay.stranding));
-        });
+        state.change_service_row(node, |host| host.stranding.clone_from(&stay.stranding));
     }
 }
 
 /// Removes the cordon and the stranding in `stay` from a host. A cordon or stranding that was set later remains.
 pub(crate) fn take_orders(state: &mut State, node: &Name, stay: &Stay) {
     if stay.cordon.is_some() && state.cordon(node) == stay.cordon.as_ref() {
-        state.change_service(node, |tables| _ = tables.cordons.remove(node));
+        state.change_service(node, |state| state.balancing.remove_cordon(node));
         state.release_held_steps();
     }
-    if stay.stranding.is_some() && state.scaling.host(node).stranding == stay.stranding {
-        state.change_service(node, |tables| tables.change_host(node, |host| host.stranding = None));
+    if stay.stranding.is_some() && state.balancing.host(node).stranding == stay.stranding {
+        state.change_service_row(node, |host| host.stranding = None);
     }
 }
 
 /// Gives a host the installed releases in `stay`. Does nothing if a release has reached the host meanwhile, because that one is newer.
 pub(crate) fn give_releases(state: &mut State, node: &Name, stay: &Stay) {
     if state.releases_on(node).is_empty() && !is_busy(state, node) {
-        let stranding = state.scaling.host(node).stranding.clone();
+        let stranding = state.balancing.host(node).stranding.clone();
         state.continue_stay(node, &Stay { stranding, ..stay.clone() }, false, true);
     }
-}
-
-/// Forgets the installed releases of a host, so that it gets them as a new host does.
-pub(crate) fn take_releases(state: &mut State, node: &Name) {
-    let Some(cluster) = state.node(node).map(|host| host.cluster.clone()) else { return };
-    state.change_service(node, |tables| {
-        tables.change_host(node, |host| {
-            host.releases.clear();
-            host.key_change = None;
-            host.application.release = 0;
-        });
-    });
-    state.await_releases(&cluster, node);
 }
 
 /// Treats a host as if it had just been added, because another machine has taken its place.
 pub(crate) fn start_as_new(state: &mut State, host: &Name) {
     let Some(cluster) = state.node(host).map(|node| node.cluster.clone()) else { return };
-    state.scaling.change_host(host, |row| {
+    state.balancing.change_host(host, |row| {
         row.health_gate = None;
         row.notes = HealthNotes::default();
         row.record.clear();
@@ -108,7 +88,7 @@ pub(crate) fn start_as_new(state: &mut State, host: &Name) {
 
 /// Sets when a host that lacks a release begins to install it.
 pub(crate) fn catch_up_from(state: &mut State, node: &Name, time: Elapsed) {
-    state.scaling.change_host(node, |host| {
+    state.balancing.change_host(node, |host| {
         if let Some(backlog) = &mut host.backlog {
             backlog.not_before = time;
         }

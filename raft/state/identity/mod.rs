@@ -21,6 +21,7 @@ mod frozen;
 pub(crate) mod golden;
 #[cfg(test)]
 mod identity_test;
+mod inheritance;
 pub(crate) mod mutes;
 mod proof;
 #[cfg(test)]
@@ -34,18 +35,14 @@ use std::time::Duration;
 use rscaler_model::{Elapsed, FollowedTag, HostPath, Name, Object, level, stored};
 use serde::{Deserialize, Serialize};
 
+pub use self::inheritance::is_worked_on;
 use self::mutes::Mute;
+pub(crate) use self::proof::note_key;
 pub use self::proof::{awaits_key, expected_keys, expects_key_soon, hosts_at, hosts_to_probe};
-pub(crate) use self::proof::{
-    is_being_identified, may_be_rebuilt, may_have_orders, may_inherit_orders, note_key,
-};
 pub(super) use self::tables::Tables;
 use crate::State;
-use crate::limits::DEPARTURES_BYTES;
-use crate::objects::dependent_rows::KEPT_FOR;
+use crate::limits::{DEPARTURES_BYTES, KEPT_FOR};
 use crate::scaling::dependent_rows::Stay;
-use crate::scaling::service::inheritance;
-pub use crate::scaling::service::inheritance::is_worked_on;
 
 /// How long the installation of a release waits for the key of a host that may have the release already.
 const KEY_WAIT: Duration = Duration::from_secs(60);

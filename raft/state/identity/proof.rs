@@ -6,12 +6,11 @@ use std::sync::Arc;
 use rscaler_model::{Actor, FactDetail, FactType, HostPath, Kind, Name};
 
 use super::changes::{await_key, cluster_uid_of};
-use super::{Departure, DepartureCause, KEY_WAIT, Lookup, mutes, versioned};
+use super::{Departure, DepartureCause, KEY_WAIT, Lookup, inheritance, mutes, versioned};
 use crate::history::NewFact;
+use crate::limits::KEPT_FOR;
 use crate::messages::detached;
-use crate::objects::dependent_rows::KEPT_FOR;
 use crate::releases::key_changes;
-use crate::scaling::service::inheritance;
 use crate::{Notice, State};
 
 /// Whether the next key that this host shows must be reported with [`rscaler_command::Command::IdentifyHost`].
@@ -32,32 +31,13 @@ pub fn expects_key_soon(state: &State, host: &Name) -> bool {
     state.identity.arrivals.get(host).is_some_and(|arrival| now.since(arrival.at) < KEY_WAIT)
 }
 
-/// Whether a host may soon be identified as a new machine. It would then leave service until it has the releases.
-pub(crate) fn is_being_identified(state: &State, host: &Name) -> bool {
-    let now = state.globals.clock.wall;
-    expects_key_soon(state, host)
-        || key_changes::changed_at(state, host).is_some_and(|at| now.since(at) < KEY_WAIT)
-}
-
-/// Whether a host stays out of service for now, because it [may be a cordoned or stranded machine](may_inherit_orders).
-pub(crate) fn may_have_orders(state: &State, node: &Name) -> bool {
-    expects_key_soon(state, node) && may_inherit_orders(state, node)
-}
-
-/// Whether a host with a new name and a new address has yet to show that it is no cordoned or stranded machine.
-pub(crate) fn may_inherit_orders(state: &State, node: &Name) -> bool {
-    if state.identity.arrivals.get(node).is_none_or(|arrival| arrival.departure.is_some()) {
-        return false;
-    }
-    let Some(cluster) = cluster_uid_of(state, node) else { return false };
-    let mut departures = state.identity.find(versioned::candidates_in(state, cluster));
-    departures.any(|(_, departure)| {
-        departure.heir.is_none() && (departure.stay.cordon.is_some() || departure.stay.stranding.is_some())
-    })
+/// Whether a host stays out of service for now, because it [may be a cordoned or stranded machine](State::may_inherit_orders).
+fn may_have_orders(state: &State, node: &Name) -> bool {
+    expects_key_soon(state, node) && state.may_inherit_orders(node)
 }
 
 /// Whether a host with a new address has yet to show that it is the machine which has its releases.
-pub(crate) fn may_be_rebuilt(state: &State, node: &Name) -> bool {
+fn may_be_rebuilt(state: &State, node: &Name) -> bool {
     let Some(arrival) = state.identity.arrivals.get(node) else { return false };
     let departure = arrival.departure.and_then(|number| state.identity.departures.get(&number));
     expects_key_soon(state, node)
@@ -203,5 +183,42 @@ fn forget_keys_of(state: &mut State, departure: &Departure, host: &Name) {
     if !is_in_use && !departure.keys.is_empty() && state.host_keys_at(&path) == departure.keys {
         state.forget_host_keys(host);
         state.notify(Notice::HostKeys(host.clone()));
+    }
+}
+
+impl State {
+    /// Whether a host stays out of service until its SSH key has shown which machine it is.
+    pub(crate) fn is_out_until_identified(&self, host: &Name) -> bool {
+        may_have_orders(self, host) || may_be_rebuilt(self, host)
+    }
+
+    /// Whether the key check of a host has no answer yet.
+    pub(crate) fn has_open_key_check(&self, host: &Name) -> bool {
+        awaits_key(self, host)
+    }
+
+    /// The hosts whose key check began so recently that its answer is worth waiting for.
+    pub(crate) fn hosts_expecting_key(&self) -> impl Iterator<Item = &Name> {
+        hosts_to_probe(self).filter(|host| expects_key_soon(self, host))
+    }
+
+    /// Whether a host may soon be identified as a new machine. It would then leave service until it has the releases.
+    pub(crate) fn is_being_identified(&self, host: &Name) -> bool {
+        let now = self.globals.clock.wall;
+        expects_key_soon(self, host)
+            || key_changes::changed_at(self, host).is_some_and(|at| now.since(at) < KEY_WAIT)
+    }
+
+    /// Whether a host with a new name and a new address has yet to show that it is no cordoned or stranded machine.
+    pub(crate) fn may_inherit_orders(&self, node: &Name) -> bool {
+        if self.identity.arrivals.get(node).is_none_or(|arrival| arrival.departure.is_some()) {
+            return false;
+        }
+        let Some(cluster) = cluster_uid_of(self, node) else { return false };
+        let mut departures = self.identity.find(versioned::candidates_in(self, cluster));
+        departures.any(|(_, departure)| {
+            departure.heir.is_none()
+                && (departure.stay.cordon.is_some() || departure.stay.stranding.is_some())
+        })
     }
 }

@@ -5,8 +5,8 @@ use rscaler_command::{Change, Command};
 use rscaler_model::*;
 
 use super::identity_test::*;
+use crate::balancing::service_test::cordon;
 use crate::scaling::application_test::{only, start_release, work};
-use crate::scaling::service::service_test::cordon;
 use crate::testing::*;
 
 type Editor = fn(&mut Driver, &[Change]);

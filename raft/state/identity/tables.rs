@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use rscaler_model::Name;
 
 use super::{Arrival, Departure, Lookup};
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

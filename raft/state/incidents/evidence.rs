@@ -1,8 +1,7 @@
 //! Evidence: what the first steps of a trigger's run have seen on the host, before the repair changed it.
 
 use crate::State;
-use crate::tasks::shorten;
-use crate::triggers::firing::DETAIL_BYTES_MAX;
+use crate::text::{DETAIL_BYTES_MAX, shorten};
 use rscaler_model::{
     Alert, EntryKind, IncidentEntry, Run, RunId, RunState, RunStep, StepState, Task, misleads,
 };

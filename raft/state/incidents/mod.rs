@@ -2,9 +2,11 @@
 //! reported. It keeps its own timeline, because runs, tasks and events are deleted much sooner.
 
 mod evidence;
+mod frozen;
 mod people;
 mod runs;
 mod tables;
+mod versioned;
 
 #[cfg(test)]
 mod incidents_test;
@@ -16,12 +18,10 @@ pub(super) use runs::repair_at_work;
 pub(super) use tables::Tables;
 
 use crate::limits::INCIDENTS_BYTES;
-use crate::messages::{causes, detached};
-use crate::tasks::shorten;
-use crate::triggers::firing::DETAIL_BYTES_MAX;
+use crate::text::{DETAIL_BYTES_MAX, shorten};
 use crate::{Notice, State};
 use rscaler_model::{
-    Alert, DAY, EntryKind, Incident, IncidentEnd, IncidentEntry, Name, Paging, Silence, Timestamp,
+    Alert, DAY, EntryKind, Fact, Incident, IncidentEnd, IncidentEntry, Name, Paging, Silence, Timestamp,
 };
 
 /// How many days an incident is kept after its end.
@@ -60,7 +60,7 @@ fn check_of(alert: &Alert) -> String {
 }
 
 fn with_server(alert: &Alert, check: &str) -> String {
-    match causes::server_of(alert) {
+    match server_of(alert) {
         Some(server) => format!("{check} {server}"),
         None => check.to_string(),
     }
@@ -134,6 +134,11 @@ impl State {
         (check.is_empty() || own.next().is_none()).then_some(*id)
     }
 
+    /// Like [`State::incident_at`], for the host or the cluster that an event is about.
+    pub(crate) fn incident_at_place_of(&self, trigger: &Name, fact: &Fact) -> Option<u64> {
+        self.incident_at(trigger, Place::of(fact.host.as_ref(), fact.cluster.as_ref()))
+    }
+
     /// Adds an alert that has fired to its incident. If it has none, the shared incident of its place begins.
     pub(crate) fn join_incident(
         &mut self,
@@ -176,7 +181,7 @@ impl State {
             incident.criterion = Some(criterion);
         }
         if self.has_room_for_entries() {
-            incident.earlier_runs = crate::runs::versioned::runs_before(self, &incident);
+            incident.earlier_runs = versioned::runs_before(self, &incident);
         }
         let id = self.incidents.by_id.iter().next_back().map_or(1, |(last, _)| last + 1);
         let fired = incident.fired;
@@ -277,7 +282,7 @@ impl State {
     pub(crate) fn move_incidents(&mut self, hosts: &BTreeMap<u64, Name>) {
         self.incidents.current.retain(|_, id| !hosts.contains_key(id));
         for (&id, host) in hosts {
-            self.change_incident(id, |incident| detached::set_host(&mut incident.alert, host));
+            self.change_incident(id, |incident| set_host(&mut incident.alert, host));
             let Some(place) = self.incident(id).map(|incident| key_of(incident)) else { continue };
             self.note_in_incident(id, &format!("its host is now called `{host}`"));
             let other = self.incidents.current.get(&place).copied();
@@ -377,4 +382,20 @@ fn abridged(alert: &Alert) -> Alert {
     let mut short = alert.clone();
     short.annotations = [("summary".to_string(), shorten(&alert.summary(), DETAIL_BYTES_MAX))].into();
     short
+}
+
+/// The server of a pack that an alert is about.
+pub(crate) fn server_of(alert: &Alert) -> Option<&String> {
+    // For HAProxy, the label `server` names a member of a backend.
+    alert.labels.get("config").or(alert.labels.get("server"))
+}
+
+/// Replaces the name of an alert's host, also in its labels.
+pub(crate) fn set_host(alert: &mut Alert, host: &Name) {
+    let Some(old) = alert.node.replace(host.clone()) else { return };
+    for label in ["node", "instance"] {
+        if alert.label(label) == old.as_str() {
+            alert.labels.insert(label.to_string(), host.to_string());
+        }
+    }
 }

@@ -2,8 +2,7 @@
 
 use super::Place;
 use crate::State;
-use crate::tasks::shorten;
-use crate::triggers::firing::DETAIL_BYTES_MAX;
+use crate::text::{DETAIL_BYTES_MAX, shorten};
 use rscaler_model::{
     EntryKind, Incident, IncidentEntry, Name, Run, RunId, RunState, RunStep, Step, StepState, Stream, Target,
     Task, TaskState,

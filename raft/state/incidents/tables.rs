@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use rscaler_model::{Incident, Name, RunId};
 
 use super::Place;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::runs::shares::{Budget, OPEN_RUNS_MAX};
+use crate::tasks::retry_pauses::pause_after;
 use crate::testing::*;
 use rscaler_command::{Change, Command, EndingResult, Expect};
 use rscaler_model::*;
@@ -101,8 +102,7 @@ fn a_receiver_can_not_postpone_a_message_for_ever() {
     let retry = driver.state.action_of(TaskId(1)).unwrap().retry.clone();
     let mut now = task.created;
     let at_once = Some(EndingResult::Postponed { seconds: 0 });
-    while let Some(pause) = super::deliveries::pause_after(&mut task, &retry, TaskState::Failed, at_once, now)
-    {
+    while let Some(pause) = pause_after(&mut task, &retry, TaskState::Failed, at_once, now) {
         (now, task.attempt) = (now + pause, task.attempt + 1);
         assert!(task.attempt < 400);
     }

@@ -18,7 +18,8 @@ use serde::{Deserialize, Serialize};
 
 use super::alerts::{AlertRow, Phase};
 use crate::State;
-use crate::objects::dependent_rows::KEPT_FOR;
+use crate::incidents::set_host;
+use crate::limits::KEPT_FOR;
 
 /// The longest wait for new readings before a detached alert of an expression recovers. The state can't tell which counters an expression
 /// reads, so it waits for several readings of every counter.
@@ -110,16 +111,6 @@ fn mark_unwatched(row: &mut AlertRow, now: Timestamp) {
     row.phase = Phase::Ok;
     row.is_unwatched = true;
     row.series.iter_mut().for_each(|series| series.ended = Some(now));
-}
-
-/// Replaces the name of an alert's host, also in its labels.
-pub(crate) fn set_host(alert: &mut Alert, host: &Name) {
-    let Some(old) = alert.node.replace(host.clone()) else { return };
-    for label in ["node", "instance"] {
-        if alert.label(label) == old.as_str() {
-            alert.labels.insert(label.to_string(), host.to_string());
-        }
-    }
 }
 
 /// Moves a subject's detached row to `key`, so that the alert is not reported as new. Called before the alert is stored under `key`.

@@ -10,10 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::check::{self, Check, Verdict};
 use super::{schedules, unsent, versioned};
 use crate::State;
-use crate::clock::in_words;
-use crate::runs::jobs::reuse::automatic;
-use crate::tasks::shorten;
-use crate::triggers::firing::DETAIL_BYTES_MAX;
+use crate::release_source::failed_release;
+use crate::text::{DETAIL_BYTES_MAX, in_words, shorten};
 use crate::triggers::windows::{OpenWindows, WindowTarget};
 use rscaler_command::plans::ThreadId;
 use rscaler_model::level::ALERTS;
@@ -66,7 +64,7 @@ impl State {
     /// for approval, because that person sees a failure directly.
     fn source_of(&self, run: &Run, status: Status) -> Option<(Kind, Name)> {
         // The receivers of a failed release also hear of its rollback.
-        match &automatic::failed_release(self, run).unwrap_or(run).cause {
+        match &failed_release(self, run).unwrap_or(run).cause {
             Cause::Trigger { trigger, .. } => Some((Kind::Trigger, trigger.clone())),
             Cause::Schedule { schedule, .. } => Some((Kind::Schedule, schedule.clone())),
             Cause::Scaling { cluster, .. } => Some((Kind::Cluster, cluster.clone())),

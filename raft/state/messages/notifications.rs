@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::{check, schedules, versioned};
 use crate::State;
 use crate::history::NewFact;
-use crate::runs::jobs::reuse::automatic;
+use crate::release_source::failed_release;
 use crate::triggers::firing;
 use rscaler_model::{
     Action, Actor, Cause, Detail, Evidence, FactDetail, FactType, Kind, Name, Notification, Occasion,
@@ -104,7 +104,7 @@ impl State {
             self.notify_of_failure(&run);
         } else if run.state == RunState::Succeeded
             && let Some(schedule) = self.first_cause(&run).schedule().cloned()
-            && automatic::failed_release(self, &run).is_none()
+            && failed_release(self, &run).is_none()
         {
             schedules::resolve(self, &schedule, Occasion::Change);
         }

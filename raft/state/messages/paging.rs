@@ -8,12 +8,10 @@ use super::alerts::{AlertRow, Phase, Seen};
 use super::compose::{ComposedMessage, Mention, plain_alert};
 use super::conversation::{Conversation, Reminder};
 use super::{check, versioned};
-use crate::State;
-use crate::holds::hold_named;
-use crate::incidents::Place;
-use crate::servers;
-use crate::tasks::shorten;
-use crate::triggers::firing::DETAIL_BYTES_MAX;
+use crate::incidents::{Place, server_of};
+use crate::text::{DETAIL_BYTES_MAX, shorten};
+use crate::triggers::window_names::hold_named;
+use crate::{State, servers};
 use rscaler_command::built_in::CAUSED_BY_HOST;
 use rscaler_model::holds::words;
 use rscaler_model::{
@@ -364,7 +362,7 @@ fn is_server_unwatched(state: &State, trigger: &Name, alert: &Alert) -> bool {
     let counter =
         alert.labels.get("counter").or(alert.labels.get("job")).and_then(|label| Name::new(label).ok());
     let Some((node, counter)) = alert.node.as_ref().zip(counter) else { return false };
-    let server = super::causes::server_of(alert).map(String::as_str);
+    let server = server_of(alert).map(String::as_str);
     let jvm = alert.label("instance").split_once('/').map(|(_, jvm)| jvm);
     let container = format!("{}/{}", alert.label("engine"), alert.label("name"));
     let named = servers::named_for(state, node, &counter);

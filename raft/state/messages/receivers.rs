@@ -37,17 +37,19 @@ pub(super) fn best_sender(
     })
 }
 
-/// The peer that should send a task's message. `None` for other tasks, and if no peer has failed to reach the receiver.
-pub(crate) fn preferred_peer(state: &State, task: TaskId, able: &[Candidate]) -> Option<PeerId> {
-    let (receiver, _) = state.receiver_of(state.task(task)?)?;
-    if state.messages.receivers.get(receiver)?.failed_peers.is_empty() {
-        return None;
+impl State {
+    /// The peer that should send a task's message. `None` for other tasks, and if no peer has failed to reach the receiver.
+    pub(crate) fn preferred_sender(&self, task: TaskId, able: &[Candidate]) -> Option<PeerId> {
+        let (receiver, _) = self.receiver_of(self.task(task)?)?;
+        if self.messages.receivers.get(receiver)?.failed_peers.is_empty() {
+            return None;
+        }
+        best_sender(
+            self,
+            receiver,
+            able.iter().filter(|candidate| candidate.has_room()).map(|candidate| candidate.peer),
+        )
     }
-    best_sender(
-        state,
-        receiver,
-        able.iter().filter(|candidate| candidate.has_room()).map(|candidate| candidate.peer),
-    )
 }
 
 /// If a run sends a notification to a receiver that has asked for a pause: the end of that pause.

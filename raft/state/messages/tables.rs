@@ -5,17 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use rscaler_command::plans::ThreadId;
 use rscaler_model::{Kind, Name, RunId};
 
-use super::alerts::AlertRow;
-use super::alerts::Alerting;
+use super::alerts::{AlertRow, Alerting};
 use super::announcements::Announcement;
 use super::deliveries::Refusal;
 use super::gathered::Failures;
 use super::notifications::Line;
 use super::receivers::ReceiverRecord;
 use super::unsent::Unsent;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

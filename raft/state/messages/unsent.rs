@@ -210,14 +210,16 @@ fn keep_with_refusal(state: &mut State, id: RunId, refused: Option<u32>) {
     }
 }
 
-/// Called before a restore cancels the open runs.
-pub(crate) fn keep_queued_messages(state: &mut State) {
-    for run in state.runs.open().clone() {
-        if waiting_run(state, run).is_some() {
-            keep_message_of(state, run);
+impl State {
+    /// Called before a restore cancels the open runs.
+    pub(crate) fn keep_queued_messages(&mut self) {
+        for run in self.runs.open().clone() {
+            if waiting_run(self, run).is_some() {
+                keep_message_of(self, run);
+            }
         }
+        await_readings(self);
     }
-    await_readings(state);
 }
 
 /// Delays all unsent threads, because a restored control plane has yet to read its hosts.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::{validate, versioned};
 use crate::history::NewFact;
+use crate::preview::{After, Before, Preview};
 use crate::{State, limits, samples};
 use rscaler_command::{
     Change, Changed, Effect, Expect, FieldError, Outcome, Rejection, RejectionKind, Reply,
@@ -19,20 +20,6 @@ use rscaler_model::{
 
 /// The most changes in one command.
 const CHANGES_MAX: usize = 10_000;
-
-/// An object before a change; `None` if it is new.
-pub type Before = Option<Arc<Object>>;
-/// An object after a change; `None` if it was deleted.
-pub type After = Option<Arc<Object>>;
-
-/// What changes would do, without doing it.
-#[derive(Clone, PartialEq, Debug)]
-pub struct Preview {
-    /// The effect of each change, in order.
-    pub changed: Vec<Changed>,
-    /// Each object before and after, in the same order.
-    pub objects: Vec<(Before, After)>,
-}
 
 /// The objects as they would be after the changes so far.
 pub(crate) struct Draft<'a> {

@@ -3,8 +3,8 @@
 //! oldest first. Once all of it is used, changes that would make the configuration larger are refused. Objects can always be
 //! deleted or made smaller.
 
-use super::config::{After, Before};
 use crate::limits::{COMMAND_BYTES_MAX, CONFIG_BYTES};
+use crate::preview::{After, Before};
 use crate::{FileVersion, State};
 use rscaler_command::Rejection;
 use rscaler_model::{Kind, Name, Object};

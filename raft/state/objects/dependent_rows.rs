@@ -8,24 +8,20 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::config::Preview;
 use super::sealed_values::{self, Loss};
-use crate::limits::DEPENDENT_ROWS_BYTES;
+use crate::limits::{DEPENDENT_ROWS_BYTES, KEPT_FOR};
+use crate::preview::Preview;
 use crate::runs::deliveries::Taken;
 use crate::scaling::dependent_rows::{OfCluster, OfPolicy, OfProfile, Stay};
 use crate::triggers::cooldowns::{KeptRateLimits, RATE_LIMIT_ROWS_MAX};
 use crate::{BackupProgress, Notice, State};
 use rscaler_model::{
-    DAY, Elapsed, Kind, Meta, Name, Node, Object, ProjectHistory, RecordedKeys, RunId, Spec, Timestamp,
-    stored,
+    Elapsed, Kind, Meta, Name, Node, Object, ProjectHistory, RecordedKeys, RunId, Spec, Timestamp, stored,
 };
 
-/// How long dependent rows are kept.
-pub(crate) const KEPT_FOR: Duration = if cfg!(test) { Duration::from_secs(600) } else { DAY };
 /// The most rows that one entry deletes because of their age.
 const EXPIRED_MAX: usize = 256;
 

@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
-use super::dependent_rows::KEPT_FOR;
+use crate::balancing::service_test::cordon;
+use crate::limits::KEPT_FOR;
 use crate::scaling::application_test::{cluster_of, only, start_release, work};
 use crate::scaling::scaling_test::{desired, set_desired};
-use crate::scaling::service::service_test::cordon;
 use crate::testing::*;
 use crate::{Absence, scaling_place};
 use rscaler_command::{Command, NewVersion, ProjectChange, Resealed};

@@ -85,6 +85,7 @@ impl State {
             Kind::Cluster => {
                 self.forget_cluster_readings(name);
                 self.scaling.forget_cluster(name);
+                self.releases.forget_cluster(name);
                 self.forget_needless_pins();
             }
             Kind::MachineProfile => self.scaling.forget_profile(name),

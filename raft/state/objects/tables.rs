@@ -8,9 +8,9 @@ use super::config_size::OBJECT_BYTES;
 use super::dependent_rows::Kept;
 use super::pending_deletions::PendingDeletion;
 use crate::FileVersion;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

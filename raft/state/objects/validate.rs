@@ -20,13 +20,13 @@ pub(crate) use self::trigger::why_unreadable;
 use super::config::Draft;
 use super::versioned;
 use crate::State;
+use crate::limits::JUMPS_MAX;
 use rscaler_command::FieldError;
 use rscaler_model::{BackupPlan, Credential, Kind, Name, Object, Parameter, Spec, ValidationErrors, When};
 use rscaler_util::encodings::Missing;
 
 /// The largest credential that is sealed in its object; a private key takes some 3 KiB.
 const CREDENTIAL_BYTES_MAX: usize = 64 << 10;
-pub(crate) const JUMPS_MAX: usize = 8;
 
 /// Appends to `errors` what is wrong with `object`, as document number `document`.
 pub(crate) fn object(

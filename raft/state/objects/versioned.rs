@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::config::{self, Preview};
-use super::{deletion_delay, dependent_rows, pending_deletions, validate};
+use super::{config, deletion_delay, dependent_rows, pending_deletions, validate};
 use crate::State;
 use crate::identity::changes::{self, HostChanges};
 use crate::identity::mutes;
+use crate::preview::Preview;
 use rscaler_model::{Action, Kind, Name, Origin, SeriesId, Settings, Spec, ValidationErrors};
 
 crate::versioned_rules! {

@@ -50,7 +50,7 @@ impl State {
         if level > self.globals.feature_level {
             let before = std::mem::replace(&mut self.globals.feature_level, level);
             self.globals_changed.set();
-            crate::frozen::upgrade(self, before);
+            self.upgrade_state(before);
         }
     }
 }

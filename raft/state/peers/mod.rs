@@ -1,5 +1,6 @@
 //! The peers of the control plane. Raft's membership follows this table.
 
+pub(super) mod capabilities;
 mod frozen;
 pub(super) mod levels;
 pub mod opinions;
@@ -348,7 +349,7 @@ impl State {
         for host in &interrupted {
             self.end_stranding(Actor::System.into(), host);
         }
-        crate::releases::versioned::after_restore(self, founder.feature_level);
+        self.unconfirm_restored_releases(founder.feature_level);
         // The new control plane counts its terms from 1. Without this, ticks of its first leaders would be refused as those
         // of old leaders.
         self.globals.tick_term = 0;

@@ -9,9 +9,9 @@ use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_decide::place::Candidate;
 use rscaler_model::{Capabilities, Machine, Name, Needs, PeerId, TaskId};
 
+use super::capabilities::able;
 use crate::State;
 use crate::storage::table::RowKey;
-use crate::tasks::needs::able;
 
 /// Opinions about further routes are not stored.
 const ROUTES_MAX: usize = 50_000;

@@ -6,10 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::capabilities::able;
 use super::versioned;
 use crate::history::NewFact;
-use crate::tasks::Loss;
-use crate::tasks::needs::able;
 use crate::{Notice, SESSION_TTL, State};
 use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_decide::spread;
@@ -287,4 +286,13 @@ pub(super) fn end_session(state: &mut State, peer: PeerId, why: &str) {
 
 fn selects(selectors: &BTreeSet<&ClusterSelector>, cluster: &Name) -> bool {
     selectors.contains(&ClusterSelector::All) || selectors.contains(&ClusterSelector::Named(cluster.clone()))
+}
+
+/// What follows if an attempt that has begun is lost, and the action does not allow running it again.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Loss {
+    /// The task is lost.
+    Final,
+    /// If the action's work continues without the peer, a new attempt is made to find out its result.
+    Resumable,
 }

@@ -4,9 +4,9 @@ use rscaler_command::opinions::Route;
 use rscaler_model::{Assignment, JoinToken, LogPosition, Name, Peer, PeerId, Session, Timestamp};
 
 use super::opinions::Opinions;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

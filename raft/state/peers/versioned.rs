@@ -13,6 +13,6 @@ crate::versioned_rules! {
     fn close_dead_session(state: &mut State, peer: PeerId) -> Result<(), Rejection>
         = stalls::close_dead_session;
     fn only_monitors(state: &State) -> bool = pace::has_no_work;
-    fn keep_queued_messages(state: &mut State) = crate::messages::unsent::keep_queued_messages;
-    fn doubt_machines(state: &mut State) = crate::ownership::ask_after_recovery;
+    fn keep_queued_messages(state: &mut State) = State::keep_queued_messages;
+    fn doubt_machines(state: &mut State) = State::ask_providers_after_recovery;
 }

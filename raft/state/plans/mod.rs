@@ -72,7 +72,7 @@ impl State {
                     incidents_touched += unsent::incidents_touched(self, change);
                     unsent::apply(self, change);
                 }
-                Operation::Balancers(changes) => crate::scaling::service::balancers::apply(self, changes),
+                Operation::Balancers(changes) => crate::balancing::balancers::apply(self, changes),
             }
         }
         for (trigger, changes) in alerts {

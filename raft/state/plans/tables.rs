@@ -3,9 +3,9 @@
 use rscaler_command::plans::PeerReport;
 use rscaler_model::{Name, PeerId};
 
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

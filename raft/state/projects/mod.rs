@@ -252,7 +252,7 @@ impl State {
     pub(super) fn use_projects(&mut self, run: RunId) {
         let has_ref = self.job_of(run).is_some_and(|job| job.choices.reference.is_some());
         for name in self.projects_of(run) {
-            if let Some(version) = crate::runs::versioned::stored_commit(self, run, &name) {
+            if let Some(version) = crate::releases::versioned::stored_commit(self, run, &name) {
                 self.projects.contents.hold(version.content);
                 self.projects.used_versions.insert((run, name), UsedVersion { version, stale: None });
                 continue;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::objects::dependent_rows::KEPT_FOR;
+use crate::limits::KEPT_FOR;
 use crate::testing::*;
 use rscaler_command::{Command, Effect, EndingResult, NewVersion, ProjectChange, Rejection, Reply};
 use rscaler_model::*;

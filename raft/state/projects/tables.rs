@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use rscaler_model::{Digest, Name, Piece, ProjectHistory, RunId, Timestamp, UsedVersion};
 
-use super::project_contents::ContentUses;
-use super::project_contents::ROW_BYTES;
+use super::project_contents::{ContentUses, ROW_BYTES};
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

@@ -1,25 +1,25 @@
 //! A node that lacks a release *catches up*: it gets the steps of that job in a run of its own. A new machine does that before it
 //! serves, and so does a node that was dead or cordoned during the release. The planner decides when.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use super::tolerance::required_steps;
-use super::versions::Backlog;
-use super::{Release, difference, inputs, versioned};
+use super::{Release, ReleasedStep, difference, inputs, versioned};
+use crate::balancing::HealthGate;
+use crate::balancing::host::{Backlog, InstallFailure};
 use crate::history::NewFact;
-use crate::runs::plans::Planned;
-use crate::scaling::service::HealthGate;
+use crate::planned_step::Planned;
 use crate::target_groups::has_target_groups;
 use crate::task_facts::has_failed_to_connect;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use crate::{Notice, State};
 use rscaler_command::Rejection;
 use rscaler_model::holds::StepWait;
 use rscaler_model::{
-    Actor, Cause, Elapsed, FactCause, FactType, JobChoices, JobRun, Name, OnRollback, Overlap, ReplaceReason,
-    Run, RunId, RunState, Scaling, Scope, StepState, SyncPolicy, Target, When, stored,
+    Action, Actor, Cause, Elapsed, FactCause, FactType, JobChoices, JobRun, Name, OnExecutorLoss, OnRollback,
+    Overlap, PlanId, ReplaceReason, Run, RunId, RunState, Scaling, Scope, StepState, SyncPolicy, Target,
+    When,
 };
 
 /// Whether a machine has the releases of its cluster.
@@ -31,20 +31,12 @@ pub(crate) enum CatchUp {
     Failed(String),
 }
 
-/// Why a host has not got a release. It is kept until the planner has decided what follows.
-#[stored(fields = 2)]
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct InstallFailure {
-    pub(crate) reason: String,
-    pub(crate) was_unreachable: bool,
-}
-
 /// How far a new machine has come with its releases.
 pub(super) fn progress(state: &mut State, host: &Name, cluster: &Name) -> CatchUp {
-    if let Some(failure) = &state.scaling.host(host).install_failure {
+    if let Some(failure) = &state.balancing.host(host).install_failure {
         return CatchUp::Failed(failure.reason.clone());
     }
-    if let Some((run, _)) = state.scaling.application(host).catch_up {
+    if let Some((run, _)) = state.application(host).catch_up {
         return CatchUp::Running(StepWait::MachineCatchingUp(run));
     }
     if !difference::missing(state, cluster, host).is_empty() {
@@ -64,14 +56,14 @@ pub(crate) fn install(state: &mut State, cluster: &Name, host: &Name, number: u6
     if versioned::is_busy_with_release(state, cluster, host) {
         return;
     }
-    let serves = state.is_set_up(host) && state.scaling.host(host).backlog.is_none();
+    let serves = state.is_set_up(host) && state.balancing.host(host).backlog.is_none();
     if serves && difference::needs_drain(state, cluster, &release) {
         return difference::mark_outdated(state, host);
     }
     match state.begin_catch_up(host, cluster, &release) {
         Ok(None) => {}
         Ok(Some(id)) => {
-            state.scaling.change_application(host, |application| application.catch_up = Some((id, number)));
+            state.change_application(host, |application| application.catch_up = Some((id, number)));
             if let Some(run) = state.run(id).filter(|run| run.state != RunState::Running).cloned() {
                 record(state, &run);
             }
@@ -79,7 +71,7 @@ pub(crate) fn install(state: &mut State, cluster: &Name, host: &Name, number: u6
         Err(refused) => {
             let reason = format!("job `{}` could not begin: {}", release.job, refused.message);
             let failure = InstallFailure { reason, was_unreachable: false };
-            state.scaling.change_host(host, |row| row.install_failure = Some(failure));
+            state.balancing.change_host(host, |row| row.install_failure = Some(failure));
         }
     }
     state.release_held_steps();
@@ -89,10 +81,10 @@ pub(crate) fn install(state: &mut State, cluster: &Name, host: &Name, number: u6
 pub(super) fn record(state: &mut State, run: &Run) {
     let Some(Target::Named(host)) = run.steps.first().map(|step| &step.target) else { return };
     let Some((cluster, job)) = run.scope.cluster.as_ref().zip(run.job.as_ref()) else { return };
-    let Some((_, number)) = state.scaling.application(host).catch_up.filter(|(id, _)| *id == run.id) else {
+    let Some((_, number)) = state.application(host).catch_up.filter(|(id, _)| *id == run.id) else {
         return;
     };
-    state.scaling.change_application(host, |application| application.catch_up = None);
+    state.change_application(host, |application| application.catch_up = None);
     if state.node(host).is_none() {
         return;
     }
@@ -111,7 +103,7 @@ pub(super) fn record(state: &mut State, run: &Run) {
                 repeat_later_releases(state, cluster, host, number);
             }
             // The cluster wants another release by now, or the host is another machine.
-            None => state.scaling.change_host(host, |row| _ = row.releases.remove(&job.name)),
+            None => state.balancing.change_host(host, |row| _ = row.releases.remove(&job.name)),
         }
     }
     if is_whole {
@@ -119,7 +111,7 @@ pub(super) fn record(state: &mut State, run: &Run) {
     } else {
         let reason = format!("it did not get the release in run {}: {}", run.id, state.failure_of(run.id));
         state
-            .scaling
+            .balancing
             .change_host(host, |row| row.install_failure = Some(InstallFailure { reason, was_unreachable }));
     }
     state.release_held_steps();
@@ -133,7 +125,7 @@ pub(crate) fn repeat_later_releases(state: &mut State, cluster: &Name, host: &Na
         difference::install_order(state, cluster).into_iter().skip_while(|release| release.number != number);
     let jobs: Vec<Name> =
         later.filter(|release| release.number > number).map(|release| release.job.clone()).collect();
-    state.scaling.change_host(host, |row| {
+    state.balancing.change_host(host, |row| {
         for (job, has) in &mut row.releases {
             has.is_whole &= !jobs.contains(job);
         }
@@ -142,7 +134,7 @@ pub(crate) fn repeat_later_releases(state: &mut State, cluster: &Name, host: &Na
 
 /// Whether a host has a release only in part, and will not catch up with it by itself.
 pub(crate) fn needs_repeat(state: &State, host: &Name, release: &Release) -> bool {
-    let row = state.scaling.host(host);
+    let row = state.balancing.host(host);
     let installed = row.releases.get(&release.job);
     row.backlog.is_none()
         && installed.is_some_and(|installed| {
@@ -159,19 +151,24 @@ pub(crate) fn fail(
     retry_at: Option<Elapsed>,
     replaces: bool,
 ) {
-    let Some(InstallFailure { reason, .. }) = state.scaling.host(host).install_failure.clone() else {
+    let Some(InstallFailure { reason, .. }) = state.balancing.host(host).install_failure.clone() else {
         return;
     };
-    state.scaling.change_host(host, |row| row.install_failure = None);
+    state.balancing.change_host(host, |row| row.install_failure = None);
     if let Some(not_before) = retry_at {
-        let failures =
-            state.scaling.host(host).backlog.as_ref().map_or(0, |backlog| backlog.failures).saturating_add(1);
+        let failures = state
+            .balancing
+            .host(host)
+            .backlog
+            .as_ref()
+            .map_or(0, |backlog| backlog.failures)
+            .saturating_add(1);
         let backlog =
             Backlog { failure: Some(shorten(&reason, Scaling::REASON_BYTES_MAX)), failures, not_before };
-        state.change_service(host, |tables| tables.change_host(host, |row| row.backlog = Some(backlog)));
+        state.change_service_row(host, |row| row.backlog = Some(backlog));
     } else {
         let newest = difference::newest_number(state, cluster);
-        state.scaling.change_application(host, |application| application.release = newest);
+        state.change_application(host, |application| application.release = newest);
     }
     if replaces {
         let fact = NewFact::new(FactType::ReplacementStarted).cause(FactCause::Outdated).reason(&reason);
@@ -190,30 +187,30 @@ impl State {
     }
 
     pub(crate) fn is_catching_up(&self, node: &Name) -> bool {
-        self.scaling.application(node).catch_up.is_some_and(|(run, _)| self.runs.open().contains(&run))
+        self.application(node).catch_up.is_some_and(|(run, _)| self.runs.open().contains(&run))
     }
 
     /// Keeps a node that a person has added out of the balancers until it has the releases of its cluster.
     pub(crate) fn await_releases(&mut self, cluster: &Name, node: &Name) {
         if self.has_rotation()
             && !self.releases_of(cluster).is_empty()
-            && !crate::ownership::may_new_host_be_ahead(self, cluster)
+            && !self.may_new_host_be_ahead(cluster)
             && (!self.service_of(cluster).balancers.is_empty() || has_target_groups(self, node))
         {
-            self.scaling.change_host(node, |host| host.backlog = Some(Backlog::default()));
+            self.balancing.change_host(node, |host| host.backlog = Some(Backlog::default()));
         }
     }
 
     pub(crate) fn caught_up(&mut self, node: &Name, cluster: &Name) {
-        if self.scaling.host(node).backlog.is_none() {
+        if self.balancing.host(node).backlog.is_none() {
             return;
         }
         let health_gate =
             self.acts_on_health(cluster).then_some((HealthGate::Returning, self.globals.clock.wall));
-        self.change_service(node, |tables| {
-            tables.change_host(node, |host| (host.backlog, host.health_gate) = (None, health_gate));
+        self.change_service(node, |state| {
+            state.balancing.change_host(node, |host| (host.backlog, host.health_gate) = (None, health_gate));
             // Clear the health state, because it was measured with the previous version.
-            tables.change_application(node, |application| {
+            state.change_application(node, |application| {
                 (application.ailing, application.is_unhealthy) = (None, false)
             });
         });
@@ -242,7 +239,7 @@ impl State {
         let mut steps = Vec::new();
         for step in release.steps.iter().filter(|step| self.chooser(&step.target)(node)) {
             if !goes_back || step.on_rollback != Some(OnRollback::Skip) {
-                steps.push(Planned::of_release(step, node, &job, &release.results));
+                steps.push(plan_for_host(step, node, &job, &release.results));
             }
         }
         if release.is_restored {
@@ -266,4 +263,25 @@ impl State {
             })
         })
     }
+}
+
+/// Plans a step of a release for one host that catches up. It needs no approval, because the release was already approved.
+fn plan_for_host(
+    step: &ReleasedStep,
+    node: &Name,
+    job: &Arc<JobRun>,
+    results: &BTreeMap<String, String>,
+) -> Planned {
+    // Retry the step if its executor is lost, as in a deployment: the failure of a peer must not fail the machine.
+    let action = Arc::new(Action { on_executor_loss: OnExecutorLoss::Retry, ..(*step.action).clone() });
+    let mut planned = Planned::new(
+        step.name.clone(),
+        (PlanId::of(&action), &action),
+        &Target::Named(node.clone()),
+        step.on_failure,
+    );
+    planned.step.with = step.with.clone();
+    planned.step.when = step.when;
+    planned.step.on_rollback = step.on_rollback;
+    planned.of_job(Some(job)).with_results(results)
 }

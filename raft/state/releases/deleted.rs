@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::Release;
-use super::versions::HostRelease;
+use crate::balancing::host::HostRelease;
 use crate::history::NewFact;
 use crate::{Notice, State};
 use rscaler_model::{Actor, Elapsed, FactType, Kind, MachineStage, Name, RunId, Timestamp, stored};
@@ -28,8 +28,7 @@ pub(crate) struct DeletedRelease {
 impl State {
     /// The deleted releases that belong to a job of this name, each with its cluster.
     pub fn shelved_releases<'a>(&'a self, job: &'a Name) -> impl Iterator<Item = (&'a Name, &'a Release)> {
-        let all =
-            self.scaling.deleted_releases.iter().map(|(_, deleted)| (&deleted.cluster, &deleted.release));
+        let all = self.releases.deleted.iter().map(|(_, deleted)| (&deleted.cluster, &deleted.release));
         all.filter(move |(_, release)| release.job == *job)
     }
 
@@ -38,12 +37,12 @@ impl State {
         if !matches!(kind, Kind::Job | Kind::Cluster) {
             return;
         }
-        let rows = self.scaling.releases.iter();
+        let rows = self.releases.by_cluster.iter();
         let all = rows.flat_map(|(cluster, row)| row.last.iter().map(move |release| (cluster, release)));
         let own = all.filter(|(cluster, release)| belongs_to(cluster, release, kind, name));
         let copies = own.filter_map(|(cluster, release)| self.copy_for_undo(cluster, release, until));
         for deleted in copies.collect::<Vec<_>>() {
-            self.scaling.deleted_releases.insert(deleted.release.run, deleted);
+            self.releases.deleted.insert(deleted.release.run, deleted);
         }
     }
 
@@ -68,11 +67,11 @@ impl State {
             return;
         }
         // If a job has several deleted releases for a cluster, the newest one counts.
-        let all = self.scaling.deleted_releases.iter().rev().map(|(_, deleted)| deleted);
+        let all = self.releases.deleted.iter().rev().map(|(_, deleted)| deleted);
         let own = all.filter(|deleted| belongs_to(&deleted.cluster, &deleted.release, kind, name));
         let wanted: Vec<_> = own.filter(|deleted| self.can_restore_release(deleted)).cloned().collect();
         for deleted in &wanted {
-            self.scaling.deleted_releases.remove(&deleted.release.run);
+            self.releases.deleted.remove(&deleted.release.run);
             if self.releases_of(&deleted.cluster).iter().all(|release| release.job != deleted.release.job) {
                 self.put_back_release(deleted);
             }
@@ -93,11 +92,11 @@ impl State {
     }
 
     fn put_back_release(&mut self, DeletedRelease { release, cluster, hosts, since, .. }: &DeletedRelease) {
-        let mut row = self.scaling.releases.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+        let mut row = self.releases.by_cluster.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
         row.count = row.count.max(release.number);
         row.last.push(release.clone());
         row.last.sort_by_key(|release| release.number);
-        self.scaling.releases.insert(cluster.clone(), row);
+        self.releases.by_cluster.insert(cluster.clone(), row);
         for node in self.nodes_of(cluster).cloned().collect::<Vec<_>>() {
             let has_come_since = match self.machine(&node) {
                 Some(machine) => machine.stage != MachineStage::InService || machine.since > *since,
@@ -106,7 +105,7 @@ impl State {
             if has_come_since {
                 self.let_catch_up_from(&node, cluster, release.number);
             } else if let Some(installed) = hosts.get(&node) {
-                self.scaling.change_host(&node, |host| {
+                self.balancing.change_host(&node, |host| {
                     _ = host.releases.insert(release.job.clone(), installed.clone())
                 });
             }
@@ -121,7 +120,7 @@ impl State {
     /// afterwards.
     fn let_catch_up_from(&mut self, node: &Name, cluster: &Name, number: u64) {
         let before = number.saturating_sub(1);
-        self.scaling.change_application(node, |application| {
+        self.change_application(node, |application| {
             application.release = application.release.min(before);
             application.catch_up = application.catch_up.map(|(run, number)| (run, number.min(before)));
         });
@@ -133,19 +132,19 @@ impl State {
     /// Deletes the deleted releases that expire at or before `over`. Returns how many bytes the others take.
     pub(crate) fn expire_deleted_releases(&mut self, over: Elapsed) -> u64 {
         let expired: Vec<RunId> = self
-            .scaling
-            .deleted_releases
+            .releases
+            .deleted
             .iter()
             .filter(|(_, deleted)| deleted.until <= over)
             .map(|(run, _)| *run)
             .collect();
         for run in &expired {
-            self.scaling.deleted_releases.remove(run);
+            self.releases.deleted.remove(run);
         }
         if !expired.is_empty() {
             self.forget_needless_pins();
         }
-        self.scaling.deleted_releases.settle()
+        self.releases.deleted.settle()
     }
 }
 

@@ -3,22 +3,24 @@
 
 use rscaler_model::{JobRun, Name, OnRollback, Run, RunStep, SourceKind, Target};
 
-use super::{HistoryEntry, Unconfirmed, difference, history, inputs, installed, rollbacks};
+use super::{HistoryEntry, difference, history, inputs, installed, rollbacks};
 use crate::State;
+use crate::balancing::host::Unconfirmed;
 use crate::release_reuse::guessed_skips;
+use crate::release_source::is_rollback;
 use crate::runs::retries::may_read;
 
 /// Called when a run of a job has ended, and its hosts' releases are recorded.
 pub(super) fn note(state: &mut State, run: &Run) {
     let Some((cluster, job)) = run.scope.cluster.as_ref().zip(run.job.as_ref()) else { return };
-    if !state.is_catch_up(run.id) && !rollbacks::is_rollback(run) && run.retry_of.is_none() {
+    if !state.is_catch_up(run.id) && !is_rollback(run) && run.retry_of.is_none() {
         return;
     }
     let history = history::history(state, cluster);
     let Some(entry) = history.iter().find(|entry| installs(state, cluster, run, job, entry)) else { return };
     if state.is_catch_up(run.id) {
         after_catch_up(state, cluster, run, entry);
-    } else if rollbacks::is_rollback(run) {
+    } else if is_rollback(run) {
         after_rollback(state, cluster, run, entry);
     } else {
         after_retry(state, cluster, run, entry);

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use rscaler_model::{Actor, FactType, Name, When};
 
-use super::versions::Backlog;
-use super::{Release, ReleaseStatus, Unconfirmed, history};
+use super::{Release, ReleaseStatus, history};
+use crate::balancing::host::{Backlog, Unconfirmed};
 use crate::history::NewFact;
 use crate::{Notice, State};
 
@@ -43,7 +43,7 @@ fn in_order<'a>(state: &'a State, jobs: impl Iterator<Item = &'a Name>) -> Vec<&
 
 /// The releases that a host has yet to get, in their order.
 pub(super) fn missing<'a>(state: &'a State, cluster: &Name, host: &Name) -> Vec<&'a Release> {
-    let baseline = state.scaling.application(host).release;
+    let baseline = state.application(host).release;
     if !is_kept_current(state, host) || baseline >= newest_number(state, cluster) {
         return Vec::new();
     }
@@ -57,7 +57,7 @@ pub(super) fn missing<'a>(state: &'a State, cluster: &Name, host: &Name) -> Vec<
 /// Whether a host gets missing releases automatically. A host with a machine always does. A host that a person has added may already be
 /// serving, so it does only while it is out of service for a missed release.
 pub(super) fn is_kept_current(state: &State, host: &Name) -> bool {
-    state.machine(host).is_some() || state.scaling.host(host).backlog.is_some()
+    state.machine(host).is_some() || state.balancing.host(host).backlog.is_some()
 }
 
 pub(super) fn newest_number(state: &State, cluster: &Name) -> u64 {
@@ -68,7 +68,7 @@ pub(super) fn newest_number(state: &State, cluster: &Name) -> u64 {
 pub(super) fn settle(state: &mut State, cluster: &Name, host: &Name) {
     if is_kept_current(state, host) && missing(state, cluster, host).is_empty() {
         let newest = newest_number(state, cluster);
-        state.scaling.change_application(host, |application| application.release = newest);
+        state.change_application(host, |application| application.release = newest);
     }
 }
 
@@ -78,9 +78,7 @@ pub(super) fn is_for(state: &State, release: &Release, host: &Name) -> bool {
 
 /// Whether a host proves that a release works: it has the whole release, is in service, and does not fail its health check.
 pub(super) fn works_with(state: &State, host: &Name, release: &Release) -> bool {
-    state.has_whole(host, release)
-        && state.is_in_service(host)
-        && state.scaling.application(host).ailing.is_none()
+    state.has_whole(host, release) && state.is_in_service(host) && state.application(host).ailing.is_none()
 }
 
 /// The hosts that were there when the run of a release ended, and don't have it.
@@ -108,10 +106,10 @@ pub(crate) fn accept_incomplete(state: &mut State, cluster: &Name, number: u64) 
 
 /// Makes the release with this number the wanted one of its job. The `outdated` hosts stay out of service until they have it.
 pub(super) fn accept(state: &mut State, cluster: &Name, number: u64, outdated: &BTreeSet<Name>) {
-    let Some(entry) = state.scaling.release_history.get_mut(&(cluster.clone(), number)) else { return };
+    let Some(entry) = state.releases.history.get_mut(&(cluster.clone(), number)) else { return };
     entry.status = ReleaseStatus::Accepted;
     let release = entry.release.clone();
-    if let Some(row) = state.scaling.releases.get_mut(cluster) {
+    if let Some(row) = state.releases.by_cluster.get_mut(cluster) {
         row.last.retain(|earlier| earlier.job != release.job);
         row.last.push(release.clone());
         row.last.sort_by_key(|release| release.number);
@@ -131,12 +129,12 @@ pub(super) fn demand(state: &mut State, cluster: &Name, release: &Release, outda
         if !is_for(state, release, &host)
             || has.is_some_and(|installed| installed.unconfirmed == Some(Unconfirmed::Restored))
         {
-            state.scaling.change_host(&host, |row| _ = row.releases.remove(&release.job));
+            state.balancing.change_host(&host, |row| _ = row.releases.remove(&release.job));
         }
         if outdated.contains(&host) {
             hold_out(state, &host, release.number);
         } else if is_kept_current(state, &host) {
-            state.scaling.change_application(&host, |application| {
+            state.change_application(&host, |application| {
                 application.release = application.release.min(release.number - 1)
             });
         }
@@ -148,9 +146,8 @@ pub(super) fn demand(state: &mut State, cluster: &Name, release: &Release, outda
 
 /// Takes a host out of service until it has the release with this number.
 pub(crate) fn hold_out(state: &mut State, host: &Name, number: u64) {
-    let baseline =
-        if is_kept_current(state, host) { state.scaling.application(host).release } else { u64::MAX };
-    state.scaling.change_application(host, |application| application.release = baseline.min(number - 1));
+    let baseline = if is_kept_current(state, host) { state.application(host).release } else { u64::MAX };
+    state.change_application(host, |application| application.release = baseline.min(number - 1));
     mark_outdated(state, host);
 }
 
@@ -162,7 +159,5 @@ pub(super) fn needs_drain(state: &State, cluster: &Name, release: &Release) -> b
 
 /// Takes a host out of service until it has the releases that it lacks.
 pub(super) fn mark_outdated(state: &mut State, host: &Name) {
-    state.change_service(host, |tables| {
-        tables.change_host(host, |row| row.backlog = Some(Backlog::default()))
-    });
+    state.change_service_row(host, |row| row.backlog = Some(Backlog::default()));
 }

@@ -76,7 +76,7 @@ pub fn wanted<'a>(state: &'a State, cluster: &Name, job: &Name) -> Option<&'a Re
 
 /// Whether the pinned files of an entry were deleted to make room.
 pub fn has_lost_pins(state: &State, entry: &HistoryEntry) -> bool {
-    entry.was_pinned && !state.scaling.pins.contains(&entry.release.run)
+    entry.was_pinned && !state.releases.pins.contains(&entry.release.run)
 }
 
 /// Returns the stored history entries of a cluster, oldest first.
@@ -84,7 +84,7 @@ pub(super) fn stored_entries<'a>(
     state: &'a State,
     cluster: &'a Name,
 ) -> impl DoubleEndedIterator<Item = &'a Arc<HistoryEntry>> {
-    let rows = state.scaling.release_history.range((cluster.clone(), 0)..=(cluster.clone(), u64::MAX));
+    let rows = state.releases.history.range((cluster.clone(), 0)..=(cluster.clone(), u64::MAX));
     rows.map(|(_, entry)| entry)
         .filter(move |entry| owners(state, cluster, &entry.release.job) == Some(entry.owners))
 }
@@ -107,7 +107,7 @@ pub(super) fn bare_entry(state: &State, cluster: &Name, release: &Release) -> Hi
         status: ReleaseStatus::Accepted,
         steps: Vec::new(),
         pace: None,
-        was_pinned: state.scaling.pins.get(&release.run).is_some_and(|pins| !pins.is_record),
+        was_pinned: state.releases.pins.get(&release.run).is_some_and(|pins| !pins.is_record),
         owners: owners(state, cluster, &release.job).unwrap_or_default(),
     }
 }
@@ -126,18 +126,18 @@ pub(super) fn abandon(state: &mut State, cluster: &Name, job: &Name) {
     else {
         return;
     };
-    if let Some(entry) = state.scaling.release_history.get_mut(&(cluster.clone(), number)) {
+    if let Some(entry) = state.releases.history.get_mut(&(cluster.clone(), number)) {
         entry.status = ReleaseStatus::Abandoned;
     }
 }
 
 /// Gives an entry the next number of its cluster, stores it, and returns the number.
 pub(super) fn add(state: &mut State, cluster: &Name, mut entry: HistoryEntry) -> u64 {
-    let mut row = state.scaling.releases.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+    let mut row = state.releases.by_cluster.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
     row.count += 1;
     let number = row.count;
     entry.release.number = number;
-    state.scaling.releases.insert(cluster.clone(), row);
+    state.releases.by_cluster.insert(cluster.clone(), row);
     let is_accepted = entry.status == ReleaseStatus::Accepted;
     let spared = super::versioned::spared_entry(state, cluster, &entry.release);
     let mut alike = 1;
@@ -148,13 +148,13 @@ pub(super) fn add(state: &mut State, cluster: &Name, mut entry: HistoryEntry) ->
         let is_alike = (earlier.status == ReleaseStatus::Accepted) == is_accepted;
         alike += usize::from(is_alike);
         if is_alike && alike > ENTRIES_MAX && Some(key.1) != spared {
-            state.scaling.release_history.remove(&key);
-        } else if !state.scaling.release_history.contains(&key) {
-            state.scaling.release_history.insert_shared(key, earlier);
+            state.releases.history.remove(&key);
+        } else if !state.releases.history.contains(&key) {
+            state.releases.history.insert_shared(key, earlier);
         }
     }
     make_room(state);
-    state.scaling.release_history.insert((cluster.clone(), number), entry);
+    state.releases.history.insert((cluster.clone(), number), entry);
     state.notify(Notice::Scaling(cluster.clone()));
     number
 }
@@ -182,7 +182,7 @@ fn restored_by(state: &State, cluster: &Name, rollback: &HistoryEntry) -> Option
 
 /// Deletes the oldest entries of all clusters while they exceed their budget. New hosts need none of them.
 fn make_room(state: &mut State) {
-    let table = &mut state.scaling.release_history;
+    let table = &mut state.releases.history;
     if table.settle() <= RELEASE_HISTORY_BYTES {
         return;
     }
@@ -197,31 +197,30 @@ fn make_room(state: &mut State) {
 /// Deletes the entries whose job or cluster is gone, once no undo can bring back its release.
 pub(super) fn delete_orphans(state: &mut State) {
     let deleted = BTreeSet::from_iter(
-        state.scaling.deleted_releases.iter().map(|(_, deleted)| (deleted.cluster_uid, deleted.job_uid)),
+        state.releases.deleted.iter().map(|(_, deleted)| (deleted.cluster_uid, deleted.job_uid)),
     );
-    let orphans = state.scaling.release_history.iter().filter(|((cluster, _), entry)| {
+    let orphans = state.releases.history.iter().filter(|((cluster, _), entry)| {
         owners(state, cluster, &entry.release.job) != Some(entry.owners) && !deleted.contains(&entry.owners)
     });
     for key in Vec::from_iter(orphans.map(|(key, _)| key.clone())) {
-        state.scaling.release_history.remove(&key);
+        state.releases.history.remove(&key);
     }
 }
 
 /// The runs whose pins the history keeps: the newest ones that fit into its budget, and those that the planner may still accept.
 /// Records have their own budget.
 pub(super) fn pinning_runs(state: &State) -> BTreeSet<RunId> {
-    let entries =
-        state.scaling.release_history.iter().map(|(_, entry)| entry).filter(|entry| entry.was_pinned);
+    let entries = state.releases.history.iter().map(|(_, entry)| entry).filter(|entry| entry.was_pinned);
     let mut entries: Vec<_> = entries.collect();
     entries.sort_by_key(|entry| {
         (entry.status == ReleaseStatus::Abandoned, std::cmp::Reverse(entry.release.run))
     });
     let mut bytes = 0;
-    let unpinned = state.scaling.release_history.iter().filter(|(_, entry)| !entry.was_pinned);
-    let is_record = |run: &RunId| state.scaling.pins.get(run).is_some_and(|pins| pins.is_record);
+    let unpinned = state.releases.history.iter().filter(|(_, entry)| !entry.was_pinned);
+    let is_record = |run: &RunId| state.releases.pins.get(run).is_some_and(|pins| pins.is_record);
     let mut runs = BTreeSet::from_iter(unpinned.map(|(_, entry)| entry.release.run).filter(is_record));
     for entry in entries {
-        bytes += state.scaling.pins.get(&entry.release.run).map_or(0, |pins| pins.bytes());
+        bytes += state.releases.pins.get(&entry.release.run).map_or(0, |pins| pins.bytes());
         if bytes <= RELEASE_HISTORY_BYTES || entry.status == ReleaseStatus::Incomplete {
             runs.insert(entry.release.run);
         }

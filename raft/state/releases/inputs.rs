@@ -4,23 +4,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::{
-    Action, File, Kind, Name, ObjectContent, OnRollback, References, Run, RunId, RunStep, Timestamp,
+    Action, Argument, Arguments, File, Kind, Name, ObjectContent, OnRollback, References, Run, RunId,
+    RunStep, Scope, Timestamp,
 };
 
 use super::pins::Pins;
-use super::rollbacks::is_rollback;
 use super::{HistoryEntry, Release, history};
 use crate::limits::{COMMAND_BYTES_MAX, RECORDS_BYTES};
-use crate::runs::plans::Planned;
+use crate::planned_step::Planned;
+use crate::release_source::is_rollback;
 use crate::runs::retries::may_read;
-use crate::{State, StepPreview};
+use crate::{State, StepPreview, releases};
 
 /// A stored file or a project.
 type Input = (Kind, Name);
 
 /// Whether new hosts get the files and projects that a release has kept, instead of today's.
 pub fn is_pinned(state: &State, release: &Release) -> bool {
-    state.scaling.pins.get(&release.run).is_some_and(|pins| !pins.is_record || release.is_restored)
+    state.releases.pins.get(&release.run).is_some_and(|pins| !pins.is_record || release.is_restored)
 }
 
 /// Called before each step. A file is recorded at its first use, because the run may have waited, or an earlier step may store it.
@@ -33,7 +34,7 @@ pub(super) fn record_files(state: &mut State, run: &Run, step: &RunStep) {
         let Some(file) = state.spec(kind, &name).and_then(|spec| spec.get::<File>()).cloned() else {
             continue;
         };
-        if !state.scaling.pins.get(&run.id).is_some_and(|pins| pins.files.contains_key(&name)) {
+        if !state.releases.pins.get(&run.id).is_some_and(|pins| pins.files.contains_key(&name)) {
             extend(state, run.id, |pins| _ = pins.files.insert(name, file));
         }
     }
@@ -70,13 +71,13 @@ pub(super) fn inputs_of(action: &Action) -> Vec<Input> {
 
 /// Adds to the record of a run, if there is room.
 fn extend(state: &mut State, run: RunId, add: impl FnOnce(&mut Pins)) {
-    let kept = state.scaling.pins.get(&run).map(|pins| Pins::clone(pins));
+    let kept = state.releases.pins.get(&run).map(|pins| Pins::clone(pins));
     let mut pins = kept.unwrap_or(Pins { is_record: true, ..Pins::default() });
     let bytes_before = pins.bytes();
     add(&mut pins);
     if pins.file_bytes() <= COMMAND_BYTES_MAX && make_room(state, pins.bytes() - bytes_before) {
         // Store the new row before the old one releases its projects, so that content which both use is not deleted.
-        let old = state.scaling.pins.get(&run).map(|old| old.projects.clone()).unwrap_or_default();
+        let old = state.releases.pins.get(&run).map(|old| old.projects.clone()).unwrap_or_default();
         state.pin(run, pins);
         old.values().for_each(|version| state.release_project_content(version));
     }
@@ -84,12 +85,12 @@ fn extend(state: &mut State, run: RunId, add: impl FnOnce(&mut Pins)) {
 
 /// Returns the pins that are only records, oldest first.
 pub(super) fn records(state: &State) -> impl Iterator<Item = (RunId, &Pins)> {
-    state.scaling.pins.iter().filter(|(_, pins)| pins.is_record).map(|(run, pins)| (*run, &**pins))
+    state.releases.pins.iter().filter(|(_, pins)| pins.is_record).map(|(run, pins)| (*run, &**pins))
 }
 
 /// The runs whose records are never deleted for room: open ones, and those of wanted releases.
 fn runs_in_use(state: &State) -> BTreeSet<RunId> {
-    let wanted = state.scaling.releases.iter().flat_map(|(_, row)| &row.last).map(|release| release.run);
+    let wanted = state.releases.by_cluster.iter().flat_map(|(_, row)| &row.last).map(|release| release.run);
     wanted.chain(state.runs.open().iter().copied()).collect()
 }
 
@@ -182,7 +183,7 @@ pub(crate) fn have_same_files(state: &State, earlier: &Release, later: &Release)
 
 /// The content of a file, or the hash of a project's content, as a run has recorded it.
 pub(super) fn content<'a>(state: &'a State, run: RunId, (kind, name): &Input) -> Option<&'a [u8]> {
-    let pins = state.scaling.pins.get(&run)?;
+    let pins = state.releases.pins.get(&run)?;
     match kind {
         Kind::File => Some(&pins.files.get(name)?.content),
         _ => Some(&pins.projects.get(name)?.content),
@@ -222,5 +223,24 @@ pub(crate) fn use_results(steps: &mut [Planned], recorded: &BTreeMap<String, Str
         let is_made_anew =
             action.script.has_secret_result || steps[index].step.on_rollback == Some(OnRollback::Repeat);
         steps[index].step.has_recorded_result = is_last && is_read && !is_made_anew;
+    }
+}
+
+impl State {
+    /// Adds the values that a cluster keeps for the `per_cluster` parameters of a job, unless the start has `given` others.
+    /// Secrets are left out, because only a person with the right to them may give them.
+    pub(crate) fn add_values_of_cluster(&self, name: &Name, scope: &Scope, given: &mut Arguments) {
+        let Some(job) = self.job(name) else { return };
+        let cluster = job.cluster.as_ref().or(scope.cluster.as_ref());
+        let Some(cluster) = cluster else { return };
+        // Prefer the values of the newest open release, so that a run queued behind it does not revert a value that it sets.
+        let open = releases::open_runs(self, cluster, name).filter(|run| !run.cancel_requested).last();
+        let present = open.and_then(|run| Some(&run.job.as_ref()?.with));
+        let present = present.or_else(|| Some(&releases::wanted(self, cluster, name)?.with));
+        for (parameter, value) in present.into_iter().flatten() {
+            if job.per_cluster.contains(parameter) && matches!(value, Argument::Text(_)) {
+                given.entry(parameter.clone()).or_insert_with(|| value.clone());
+            }
+        }
     }
 }

@@ -2,35 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use rscaler_model::{FailureKind, Name, Run, RunId, TaskId, stored};
-use serde::{Deserialize, Serialize};
+use rscaler_model::{FailureKind, Name, Run, TaskId};
 
-use super::versions::HostRelease;
 use super::{difference, history, results, versioned};
-use crate::scaling::service::inheritance;
+use crate::balancing::host::{HostRelease, Unconfirmed};
 use crate::{Notice, State};
-
-/// Why a host may have another release than the recorded one.
-#[stored(variants = 5)]
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub enum Unconfirmed {
-    /// This open run has begun to change the host.
-    Changing(RunId),
-    /// A step of this run with `when: failed` or `when: cancelled` has worked on the host.
-    RolledBack(RunId),
-    /// The record is from a backup.
-    Restored,
-    /// The host has other keys, or has shown none at its new address. So it may be another machine.
-    KeyChanged,
-    /// The host has got its name during this run, which may have changed it under another one.
-    Joined(RunId),
-    /// This run has given the host another file, project version or result than the release had.
-    #[since(rscaler_model::level::RECORDS)]
-    OtherInput(RunId),
-    /// This rollback has skipped a step on the host, although the step has no `on_rollback`.
-    #[since(rscaler_model::level::RECORDS)]
-    SkippedStep(RunId),
-}
 
 impl std::fmt::Display for Unconfirmed {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -56,7 +32,7 @@ pub fn unconfirmed(state: &State, host: &Name, job: &Name) -> Option<Unconfirmed
     if let Some(run) = super::open_runs(state, cluster, job).find(|run| has_reached(state, run, host)) {
         return Some(Unconfirmed::Changing(run.id));
     }
-    if let Some((run, _)) = state.scaling.application(host).catch_up
+    if let Some((run, _)) = state.application(host).catch_up
         && state.job_of(run).is_some_and(|running| running.name == *job)
     {
         return Some(Unconfirmed::Changing(run));
@@ -64,7 +40,7 @@ pub fn unconfirmed(state: &State, host: &Name, job: &Name) -> Option<Unconfirmed
     let stored = state.releases_on(host).get(job)?.unconfirmed;
     let shows_other_key =
         state.checks_of(host).any(|(_, check)| matches!(check.failure, Some((FailureKind::HostKey, _))));
-    let may_be_other_machine = shows_other_key || crate::identity::awaits_key(state, host);
+    let may_be_other_machine = shows_other_key || state.has_open_key_check(host);
     stored.or(may_be_other_machine.then_some(Unconfirmed::KeyChanged))
 }
 
@@ -117,13 +93,13 @@ pub(super) fn unconfirm(state: &mut State, host: &Name, job: &Name, why: Unconfi
     if has.unconfirmed != Some(Unconfirmed::Restored) {
         has.unconfirmed = Some(why);
     }
-    state.scaling.change_host(host, |row| _ = row.releases.insert(job.clone(), has));
+    state.balancing.change_host(host, |row| _ = row.releases.insert(job.clone(), has));
     state.notify(Notice::Machine(host.clone()));
 }
 
 /// Marks the releases of all hosts as unconfirmed. A restore calls this, because any host may have got a later release since the backup.
 pub(super) fn unconfirm_all(state: &mut State) {
-    for cluster in Vec::from_iter(state.scaling.releases.iter().map(|(cluster, _)| cluster.clone())) {
+    for cluster in Vec::from_iter(state.releases.by_cluster.iter().map(|(cluster, _)| cluster.clone())) {
         for job in Vec::from_iter(history::incomplete(state, &cluster).map(|release| release.job.clone())) {
             history::abandon(state, &cluster, &job);
         }
@@ -139,7 +115,7 @@ pub(super) fn unconfirm_all(state: &mut State) {
             for job in jobs {
                 unconfirm(state, &host, &job, Unconfirmed::Restored);
             }
-            state.scaling.change_host(&host, |row| row.install_failure = None);
+            state.balancing.change_host(&host, |row| row.install_failure = None);
             // An outdated host has probably caught up since, and serves.
             if !may_be_bare {
                 state.caught_up(&host, &cluster);
@@ -151,14 +127,25 @@ pub(super) fn unconfirm_all(state: &mut State) {
 /// Treats a host as new, because another machine has its name. Whatever open runs have installed so far went to the old one.
 pub(crate) fn note_rebuild(state: &mut State, host: &Name) {
     let last_task = TaskId(state.globals.next_task);
-    state.scaling.change_host(host, |row| row.application.serves_after = Some(last_task));
-    state.scaling.change_application(host, |application| {
+    state.balancing.change_host(host, |row| row.application.serves_after = Some(last_task));
+    state.change_application(host, |application| {
         application.release = 0;
         application.catch_up = application.catch_up.map(|(run, _)| (run, 0));
     });
-    inheritance::take_releases(state, host);
+    take_releases(state, host);
 }
 
 pub(super) fn is_rebuilt(state: &State, host: &Name) -> bool {
-    state.scaling.host(host).application.serves_after.is_some()
+    state.balancing.host(host).application.serves_after.is_some()
+}
+
+/// Forgets the installed releases of a host, so that it gets them as a new host does.
+pub(crate) fn take_releases(state: &mut State, node: &Name) {
+    let Some(cluster) = state.node(node).map(|host| host.cluster.clone()) else { return };
+    state.change_service_row(node, |host| {
+        host.releases.clear();
+        host.key_change = None;
+        host.application.release = 0;
+    });
+    state.await_releases(&cluster, node);
 }

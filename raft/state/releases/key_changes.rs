@@ -3,36 +3,24 @@
 use std::ops::Range;
 
 use rscaler_decide::observed_releases::{RekeyedHost, Uptime};
-use rscaler_model::{CounterSource, Kind, Name, RunId, Timestamp, stored};
+use rscaler_model::{CounterSource, Kind, Name, RunId, Timestamp};
 use rscaler_series::SeriesId;
-use serde::{Deserialize, Serialize};
 
-use super::Unconfirmed;
+use crate::balancing::host::{KeyChange, Unconfirmed};
 use crate::{Notice, State};
 
 const BOOT_TIME: &str = "node_boot_time_seconds";
 const SENT_BYTES: &str = "node_network_transmit_bytes_total";
 
-/// The replacement of all keys of a host.
-#[stored(fields = 3)]
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct KeyChange {
-    pub(crate) at: Timestamp,
-    /// Whether the last reading with the old keys has succeeded.
-    pub(crate) was_reached: bool,
-    /// The time of the last sample with the old keys. The reading that meets a new key begins before `at`.
-    pub(crate) read_until: Option<Timestamp>,
-}
-
 /// Called before the keys at a host's address become `keys`.
 pub(super) fn compare_keys(state: &mut State, host: &Name, keys: &[String]) {
     let mut known = state.host_keys(host);
-    state.scaling.change_host(host, |row| known.append(&mut row.forgotten_keys));
+    state.balancing.change_host(host, |row| known.append(&mut row.forgotten_keys));
     if known.is_empty() || state.releases_on(host).is_empty() || keys.iter().any(|key| known.contains(key)) {
         return;
     }
     if keys.is_empty() {
-        return state.scaling.change_host(host, |row| row.forgotten_keys = known);
+        return state.balancing.change_host(host, |row| row.forgotten_keys = known);
     }
     let last_samples = series_of(state, host, BOOT_TIME).into_iter().filter_map(|id| state.series.latest(id));
     let mut change = KeyChange {
@@ -41,7 +29,7 @@ pub(super) fn compare_keys(state: &mut State, host: &Name, keys: &[String]) {
         read_until: last_samples.map(|(at, _)| Timestamp(at)).max(),
     };
     // If the keys change again, keep the facts of the first change, because the releases were installed on the machine from before it.
-    if let Some(first) = state.scaling.host(host).key_change {
+    if let Some(first) = state.balancing.host(host).key_change {
         change = KeyChange { at: change.at, was_reached: first.was_reached && change.was_reached, ..first };
     }
     store(state, host, change);
@@ -56,7 +44,7 @@ pub(crate) fn assume_rebuild(state: &mut State, host: &Name) {
 }
 
 fn store(state: &mut State, host: &Name, change: KeyChange) {
-    state.scaling.change_host(host, |row| {
+    state.balancing.change_host(host, |row| {
         row.key_change = Some(change);
         for installed in row.releases.values_mut() {
             installed.unconfirmed.get_or_insert(Unconfirmed::KeyChanged);
@@ -67,12 +55,12 @@ fn store(state: &mut State, host: &Name, change: KeyChange) {
 
 /// When the keys of a host were replaced, as long as it is not known which releases it has.
 pub(crate) fn changed_at(state: &State, host: &Name) -> Option<Timestamp> {
-    state.scaling.host(host).key_change.map(|change| change.at)
+    state.balancing.host(host).key_change.map(|change| change.at)
 }
 
 /// Notes that a host has only rotated its keys.
 pub(crate) fn confirm(state: &mut State, host: &Name) {
-    state.scaling.change_host(host, |row| {
+    state.balancing.change_host(host, |row| {
         row.key_change = None;
         for installed in row.releases.values_mut() {
             installed.unconfirmed.take_if(|why| *why == Unconfirmed::KeyChanged);
@@ -83,7 +71,7 @@ pub(crate) fn confirm(state: &mut State, host: &Name) {
 
 /// Clears a host's key change once all its releases have run with the new keys. It then no longer matters which machine the host is.
 pub(super) fn end_after_release(state: &mut State, host: &Name, run: RunId) {
-    let row = state.scaling.host(host);
+    let row = state.balancing.host(host);
     let is_later = row.key_change.zip(state.run(run)).is_some_and(|(change, run)| run.created >= change.at);
     if is_later && row.releases.values().all(|installed| installed.unconfirmed.is_none()) {
         confirm(state, host);
@@ -93,7 +81,7 @@ pub(super) fn end_after_release(state: &mut State, host: &Name, run: RunId) {
 pub(super) fn observe(state: &State, cluster: &Name) -> Vec<RekeyedHost> {
     let mut hosts = Vec::new();
     for host in state.nodes_of(cluster) {
-        let Some(change) = state.scaling.host(host).key_change else { continue };
+        let Some(change) = state.balancing.host(host).key_change else { continue };
         hosts.push(RekeyedHost {
             name: host.clone(),
             was_reached: change.was_reached,

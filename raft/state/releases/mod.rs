@@ -7,19 +7,23 @@
 
 pub(crate) mod catch_up;
 pub(crate) mod deleted;
+mod deviations;
 pub(crate) mod difference;
-mod doubts;
 pub(crate) mod frozen;
 pub(crate) mod history;
+mod hooks;
 pub(crate) mod inputs;
 pub(crate) mod installed;
 pub(crate) mod key_changes;
 pub(crate) mod observe;
 pub(crate) mod pins;
+pub mod queue;
 #[cfg(test)]
 mod releases_test;
 mod results;
+pub mod reuse;
 pub(crate) mod rollbacks;
+mod tables;
 pub(crate) mod tolerance;
 pub(crate) mod versioned;
 pub(crate) mod versions;
@@ -34,14 +38,15 @@ pub use self::difference::{install_order, reordered_jobs};
 use self::frozen::Candidate;
 pub use self::history::{HistoryEntry, ReleaseStatus, entry, has_lost_pins, history, wanted};
 pub use self::inputs::{changed_inputs, is_pinned, too_large_to_record, unrecorded};
-pub use self::installed::{Unconfirmed, unconfirmed, unconfirmed_hosts};
+pub use self::installed::{unconfirmed, unconfirmed_hosts};
 pub use self::rollbacks::has_served_until_rollback;
+pub(super) use self::tables::Tables;
 use crate::State;
+pub use crate::balancing::host::Unconfirmed;
+use crate::balancing::verdict::is_given_up_for_dead;
 use crate::history::NewFact;
-use crate::runs::plans::Planned;
-use crate::scaling::healing::is_given_up_for_dead;
-use crate::tasks::shorten;
-use crate::triggers::firing::DETAIL_BYTES_MAX;
+use crate::planned_step::Planned;
+use crate::text::{DETAIL_BYTES_MAX, shorten};
 use rscaler_command::Rejection;
 use rscaler_model::{
     Action, Actor, Argument, Arguments, Credential, EntryKind, FactType, IncidentEntry, JobRun, Kind, MIB,
@@ -160,7 +165,7 @@ pub fn open_runs<'a, 'c>(
 impl State {
     /// What the new machines of a cluster get, oldest first.
     pub fn releases_of(&self, cluster: &Name) -> &[Release] {
-        self.scaling.releases.get(cluster).map_or(&[], |releases| &releases.last)
+        self.releases.by_cluster.get(cluster).map_or(&[], |releases| &releases.last)
     }
 
     /// The cluster that will remember this run if it succeeds.
@@ -192,7 +197,7 @@ impl State {
         run.rollout.is_none()
             && self
                 .first_task_on_members(run)
-                .is_some_and(|first| self.scaling.application(node).serves_after >= Some(first))
+                .is_some_and(|first| self.application(node).serves_after >= Some(first))
     }
 
     /// Whether a run is a release, and a host is dead while others work. If no host works, the cause is probably elsewhere.
@@ -330,8 +335,8 @@ impl State {
     /// The objects that new machines need for the releases of their clusters, each with its cluster and its job.
     pub(crate) fn needed_by_releases(&self) -> impl Iterator<Item = ((Kind, Name), &Name, &Name)> {
         let all = self
-            .scaling
             .releases
+            .by_cluster
             .iter()
             .flat_map(|(cluster, row)| row.last.iter().map(move |release| (cluster, release)));
         all.flat_map(|(cluster, release)| {
@@ -370,12 +375,12 @@ impl State {
         }
         self.forget_versions(job);
         let rows = self
-            .scaling
             .releases
+            .by_cluster
             .iter()
             .filter(|(_, row)| row.last.iter().any(|release| release.job == *job));
         for cluster in rows.map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
-            if let Some(row) = self.scaling.releases.get_mut(&cluster) {
+            if let Some(row) = self.releases.by_cluster.get_mut(&cluster) {
                 row.last.retain(|release| release.job != *job);
             }
             self.record(Actor::System, NewFact::new(FactType::ReleaseRemoved).cluster(&cluster).job(job));

@@ -4,23 +4,24 @@ use rscaler_decide::observed_releases::{FailedInstall, IncompleteRelease, Laggin
 use rscaler_model::holds::StepWait;
 use rscaler_model::{Elapsed, Name};
 
-use super::tolerance::was_absent;
-use super::{Release, Unconfirmed, difference, history, key_changes, versioned};
+use super::{Release, difference, history, key_changes, versioned};
 use crate::State;
+use crate::balancing::drains::was_absent;
+use crate::balancing::host::Unconfirmed;
 use crate::target_groups::{must_leave_first, serves_after_failure};
 
 /// Whether a cluster without machines or balancers has work for the planner.
 pub(crate) fn needs_planner(state: &State, cluster: &Name) -> bool {
-    state.scaling.releases.contains(cluster)
+    state.releases.by_cluster.contains(cluster)
         && (history::incomplete(state, cluster).next().is_some()
             || state
                 .nodes_of(cluster)
-                .map(|host| state.scaling.host(host))
+                .map(|host| state.balancing.host(host))
                 .any(|row| row.backlog.is_some() || row.key_change.is_some()))
 }
 
 pub(crate) fn observe(state: &State, cluster: &Name) -> Releases {
-    if !state.scaling.releases.contains(cluster) {
+    if !state.releases.by_cluster.contains(cluster) {
         return Releases::default();
     }
     let has_open_run = state.open_releases(cluster).any(|run| versioned::is_at_work(state, run));
@@ -53,7 +54,7 @@ fn incomplete(state: &State, cluster: &Name, release: &Release) -> IncompleteRel
 }
 
 fn lagging(state: &State, cluster: &Name, host: &Name, has_open_run: bool) -> Option<LaggingHost> {
-    let row = state.scaling.host(host);
+    let row = state.balancing.host(host);
     let next = difference::missing(state, cluster, host).first().copied();
     let is_installing = state.is_catching_up(host);
     if next.is_none() && !is_installing && row.backlog.is_none() && row.install_failure.is_none() {
@@ -63,7 +64,7 @@ fn lagging(state: &State, cluster: &Name, host: &Name, has_open_run: bool) -> Op
     let installed = next.and_then(|release| row.releases.get(&release.job));
     let needs_drain = next.is_some_and(|release| difference::needs_drain(state, cluster, release));
     // A restored cluster counts all hosts as listed, and can't change that yet.
-    let is_listed = state.is_listed(cluster, host) && !crate::ownership::awaits_provider(state, cluster);
+    let is_listed = state.is_listed(cluster, host) && !state.awaits_provider(cluster);
     Some(LaggingHost {
         name: host.clone(),
         next: next.map(|release| release.number),
@@ -74,7 +75,7 @@ fn lagging(state: &State, cluster: &Name, host: &Name, has_open_run: bool) -> Op
         is_stranded: row.stranding.is_some(),
         // A host that may inherit a cordon counts as silent until its SSH key is checked. The installation's own connection would reveal
         // the cordon too late.
-        is_silent: state.is_silent(host) || crate::identity::may_inherit_orders(state, host),
+        is_silent: state.is_silent(host) || state.may_inherit_orders(host),
         needs_drain,
         must_leave_first: row.backlog.is_some()
             && (needs_drain && is_listed || must_leave_first(state, cluster, host)),

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{history, inputs, is_for_members};
 use crate::State;
 use crate::limits::{COMMAND_BYTES_MAX, PINS_BYTES, size_text};
-use crate::runs::plans::Planned;
+use crate::planned_step::Planned;
 use rscaler_command::Rejection;
 use rscaler_model::{
     Cause, File, Kind, Name, ObjectContent, ProjectVersion, References, RunId, SourceKind, stored,
@@ -47,14 +47,14 @@ impl State {
         let run = self.run(id)?;
         let job = &run.job.as_ref()?.name;
         if !self.is_catch_up(id) {
-            return self.scaling.pins.contains(&id).then_some(id);
+            return self.releases.pins.contains(&id).then_some(id);
         }
         let release = history::wanted(self, run.scope.cluster.as_ref()?, job)?;
         inputs::is_pinned(self, release).then_some(release.run)
     }
 
     fn pins_of(&self, run: RunId) -> Option<&Pins> {
-        self.scaling.pins.get(&self.pinning_run(run)?).map(|pins| &**pins)
+        self.releases.pins.get(&self.pinning_run(run)?).map(|pins| &**pins)
     }
 
     pub(crate) fn pinned_project(&self, run: RunId, project: &Name) -> Option<&ProjectVersion> {
@@ -62,7 +62,7 @@ impl State {
     }
 
     pub(crate) fn pinned_projects(&self) -> impl Iterator<Item = &ProjectVersion> {
-        self.scaling.pins.iter().flat_map(|(_, pins)| pins.projects.values())
+        self.releases.pins.iter().flat_map(|(_, pins)| pins.projects.values())
     }
 
     /// What a new run with these steps pins. A retry keeps the pins of the run that it repeats, as long as that has them.
@@ -79,7 +79,7 @@ impl State {
         let source = job.and_then(|job| job.choices.source.as_ref());
         if let Some(source) = source
             && let Some(entry) = history::entry(self, &source.cluster, source.number)
-            && let Some(pins) = self.scaling.pins.get(&entry.release.run)
+            && let Some(pins) = self.releases.pins.get(&entry.release.run)
             && (source.kind != SourceKind::Promotion || inputs::is_pinned(self, &entry.release))
         {
             return Ok(Some(Pins::clone(pins)));
@@ -105,7 +105,7 @@ impl State {
         }
         let bytes = pins.file_bytes();
         let recorded: usize = inputs::records(self).map(|(_, record)| record.file_bytes()).sum();
-        let pinned = self.scaling.pins.settle().saturating_sub(recorded as u64);
+        let pinned = self.releases.pins.settle().saturating_sub(recorded as u64);
         if bytes > COMMAND_BYTES_MAX || pinned + bytes as u64 > PINS_BYTES {
             return Err(Rejection::conflict(format!(
                 "release `{job}` may pin {} of files, and all releases {}: put large files into a project",
@@ -118,14 +118,14 @@ impl State {
 
     pub(crate) fn pin(&mut self, run: RunId, pins: Pins) {
         pins.projects.values().for_each(|version| self.hold_project_content(version));
-        self.scaling.pins.insert(run, pins);
+        self.releases.pins.insert(run, pins);
     }
 
     /// Keeps only the pins of runs that are open, that a cluster remembers, or that an undo may bring back.
     pub(crate) fn forget_needless_pins(&mut self) {
         history::delete_orphans(self);
         let in_history = history::pinning_runs(self);
-        let needless = self.scaling.pins.iter().map(|(run, _)| *run).filter(|run| {
+        let needless = self.releases.pins.iter().map(|(run, _)| *run).filter(|run| {
             !self.runs.open().contains(run) && !in_history.contains(run) && !self.remembers_release_run(*run)
         });
         for run in needless.collect::<Vec<_>>() {
@@ -135,15 +135,15 @@ impl State {
 
     /// Whether a run has made a release that is among the deleted releases, or that is a cluster's latest release or candidate.
     fn remembers_release_run(&self, run: RunId) -> bool {
-        self.scaling.deleted_releases.contains(&run)
-            || self.scaling.releases.iter().any(|(_, row)| {
+        self.releases.deleted.contains(&run)
+            || self.releases.by_cluster.iter().any(|(_, row)| {
                 let candidate = row.candidate.iter().map(|candidate| &candidate.release);
                 row.last.iter().chain(candidate).any(|release| release.run == run)
             })
     }
 
     pub(super) fn unpin(&mut self, run: RunId) {
-        if let Some(pins) = self.scaling.pins.remove(&run) {
+        if let Some(pins) = self.releases.pins.remove(&run) {
             pins.projects.values().for_each(|version| self.release_project_content(version));
         }
     }

@@ -1,7 +1,7 @@
 //! Decides which job runs wait for each other. Runs are ordered by when they were started, so two runs never wait for each other.
 
-use super::reuse;
-use crate::runs::versioned;
+use super::versioned;
+use crate::release_source::kind_of;
 use crate::{State, releases};
 use rscaler_command::{Rejection, StartJob};
 use rscaler_model::holds::StepWait;
@@ -69,10 +69,10 @@ pub fn open_runs(state: &State, start: &StartJob) -> OpenRuns {
         is_release,
         position_of: &job.name,
     };
-    found.cancelled = reuse::undone_runs(state, start);
+    found.cancelled = state.undone_runs(start);
     for (run, open) in competitors(state, &new) {
         let is_passed = job.choices.source.as_ref().is_some_and(|source| source.kind == SourceKind::Rollback)
-            && !releases::versioned::is_at_work(state, run);
+            && !versioned::is_at_work(state, run);
         if found.cancelled.contains(&run.id) || is_passed {
             continue;
         }
@@ -129,7 +129,7 @@ fn conflicts(state: &State, own: &Queued<'_>, ignored: &[RunId]) -> Vec<ReleaseC
 
 impl State {
     /// Refuses a new run of a job that can't wait for the earlier ones.
-    pub(in crate::runs) fn check_overlap(&self, job: &JobRun) -> Result<(), Rejection> {
+    pub(crate) fn check_overlap(&self, job: &JobRun) -> Result<(), Rejection> {
         let name = &job.name;
         let mut open = self.open_runs_of(&job.name);
         match job.overlap {
@@ -144,14 +144,14 @@ impl State {
     }
 
     /// Holds a step while an earlier run in its queue has not ended. Returns whether it has.
-    pub(in crate::runs) fn waits_for_job(&mut self, run: &Run, index: u32) -> bool {
+    pub(crate) fn waits_for_job(&mut self, run: &Run, index: u32) -> bool {
         let Some(job) = self.earlier_job_of(run) else { return false };
         self.hold_run(run.id, index, StepWait::EarlierRun(job));
         true
     }
 
     /// The job of an earlier run that this one has to wait for.
-    pub(in crate::runs) fn earlier_job_of(&self, run: &Run) -> Option<Name> {
+    pub(crate) fn earlier_job_of(&self, run: &Run) -> Option<Name> {
         let own = Queued::of(self, run)?;
         if own.job.overlap != Overlap::Queue && !own.is_release {
             return None;
@@ -166,7 +166,7 @@ impl State {
 
 /// The open runs of the same job, and for a release those of all release jobs.
 fn competitors<'a>(state: &'a State, own: &'a Queued<'a>) -> impl Iterator<Item = (&'a Run, Queued<'a>)> {
-    let jobs = state.runs.open_of_jobs.iter().filter(move |(name, _)| {
+    let jobs = state.runs.open_of_jobs().iter().filter(move |(name, _)| {
         **name == own.job.name || own.is_release && state.job(name).is_some_and(|job| job.is_release)
     });
     let runs = jobs.flat_map(|(_, runs)| runs).filter_map(move |id| state.run(*id));
@@ -176,7 +176,7 @@ fn competitors<'a>(state: &'a State, own: &'a Queued<'a>) -> impl Iterator<Item 
 /// Returns a run's position in the queue. An automatic rollback takes the position of the failed run: if it ran after a waiting
 /// release, it would overwrite that release.
 fn position(run: &Run) -> RunId {
-    match reuse::kind_of(run) {
+    match kind_of(run) {
         Some(SourceKind::AutomaticRollback(failed)) => failed,
         _ => run.id,
     }

@@ -4,11 +4,12 @@
 use rscaler_command::Command;
 use rscaler_model::*;
 
-use super::{ReleaseStatus, Unconfirmed, history, reordered_jobs, unconfirmed, unconfirmed_hosts, wanted};
+use super::{ReleaseStatus, history, reordered_jobs, unconfirmed, unconfirmed_hosts, wanted};
+use crate::balancing::host::Unconfirmed;
+use crate::balancing::service_test::{cordon, hosts, scrape_exporter};
 use crate::release_reuse::previous_release;
 use crate::scaling::application_test::{cluster_of, fail, only, read, start_release, work};
 use crate::scaling::scaling_test::{check, do_task, open, set_desired};
-use crate::scaling::service::service_test::{cordon, hosts, scrape_exporter};
 use crate::testing::*;
 
 const ONE_BY_ONE: Pace = Pace {

@@ -8,13 +8,15 @@ use rscaler_model::{
     StepPart, StepState, StepTasks, Target, When,
 };
 
-use super::tolerance::{is_message, required_steps, was_absent};
+use super::tolerance::{is_message, required_steps};
 use super::versions::Got;
 use super::{
-    HistoryEntry, Release, ReleaseStatus, STEPS_BYTES_MAX, Unconfirmed, catch_up, difference, history,
-    installed, rollbacks, versioned,
+    HistoryEntry, Release, ReleaseStatus, STEPS_BYTES_MAX, catch_up, difference, history, installed,
+    rollbacks, versioned,
 };
 use crate::State;
+use crate::balancing::drains::was_absent;
+use crate::balancing::host::Unconfirmed;
 
 /// Called when any run has ended.
 pub(super) fn record(state: &mut State, run: &Run) {
@@ -194,7 +196,7 @@ fn lacks_only_optional_steps(run: &Run, required: &[&RunStep], host: &Name) -> b
 
 /// Whether another machine has taken the name of a host since the run's first task there.
 fn was_rebuilt_during(state: &State, run: &Run, host: &Name) -> bool {
-    let Some(last) = state.scaling.host(host).application.serves_after else { return false };
+    let Some(last) = state.balancing.host(host).application.serves_after else { return false };
     let steps = run.steps.iter().filter(|step| state.is_step_for_members(step));
     let tasks = steps.flat_map(|step| step.all_tasks().take_while(move |id| *id <= last));
     tasks.filter_map(|id| state.task(id)).any(|task| task.node.as_ref().is_none_or(|node| node == host))

@@ -4,25 +4,20 @@
 use std::collections::BTreeSet;
 
 use rscaler_model::{
-    HostState, Name, ProjectVersion, Run, RunId, RunState, RunStep, SourceKind, StepState, Task, TaskFailure,
-    TaskState,
+    HostState, Name, ProjectVersion, Run, RunId, RunState, RunStep, SourceKind, StepState, TaskState,
 };
 
-use super::tolerance::was_absent;
 use super::{HistoryEntry, Release, difference, history, inputs, results};
-use crate::release_reuse::{kind_of, statement_of};
+use crate::balancing::drains::was_absent;
+use crate::release_reuse::statement_of;
+use crate::release_source::is_rollback;
 use crate::runs::rollouts::last_host::is_serving;
-use crate::{Notice, State, task_facts};
+use crate::{Notice, State};
 
 /// A rollback stops once it has this many more failures on working hosts than successes.
 const LEAD_OF_FAILURES_MAX: usize = 2;
 /// The most hosts that a run names as unconfirmed.
 const NAMED_MAX: usize = 100;
-
-/// Whether a run goes back to an earlier release, by a person's order or by itself.
-pub(crate) fn is_rollback(run: &Run) -> bool {
-    kind_of(run).is_some_and(|kind| kind != SourceKind::Promotion)
-}
 
 /// Whether a run is a rollback that has made its release the wanted one.
 fn has_begun(state: &State, run: &Run) -> bool {
@@ -61,7 +56,7 @@ pub(super) fn before_step(state: &mut State, run: &Run) {
     // These hosts keep serving until their batch. They must not catch up by themselves while the run is paused, or after a cancel.
     let current = state.nodes_of(cluster).filter(|host| {
         state.is_set_up(host)
-            && state.scaling.host(host).backlog.is_none()
+            && state.balancing.host(host).backlog.is_none()
             && difference::missing(state, cluster, host).is_empty()
     });
     let current = Vec::from_iter(current.filter(|host| state.machine(host).is_some()).cloned());
@@ -71,7 +66,7 @@ pub(super) fn before_step(state: &mut State, run: &Run) {
     difference::accept(state, cluster, number, &BTreeSet::new());
     restore(state, cluster, number);
     for host in current {
-        state.scaling.change_application(&host, |application| application.release = number);
+        state.change_application(&host, |application| application.release = number);
     }
     inputs::make_room(state, 0);
 }
@@ -89,10 +84,10 @@ pub(crate) fn restore(state: &mut State, cluster: &Name, number: u64) {
     if release == *wanted {
         return;
     }
-    if let Some(entry) = state.scaling.release_history.get_mut(&(cluster.clone(), number)) {
+    if let Some(entry) = state.releases.history.get_mut(&(cluster.clone(), number)) {
         entry.release = release.clone();
     }
-    let mut wanted = state.scaling.releases.get_mut(cluster).into_iter().flat_map(|row| &mut row.last);
+    let mut wanted = state.releases.by_cluster.get_mut(cluster).into_iter().flat_map(|row| &mut row.last);
     if let Some(wanted) = wanted.find(|wanted| wanted.number == number) {
         *wanted = release;
     }
@@ -100,7 +95,7 @@ pub(crate) fn restore(state: &mut State, cluster: &Name, number: u64) {
 
 /// Called when a rollback that [`has_begun`] ends. Unless it was stopped, the `lacking` hosts leave service until they have caught up.
 pub(super) fn end(state: &mut State, cluster: &Name, run: &Run, release: &Release, lacking: &BTreeSet<Name>) {
-    if let Some(entry) = state.scaling.release_history.get_mut(&(cluster.clone(), release.number)) {
+    if let Some(entry) = state.releases.history.get_mut(&(cluster.clone(), release.number)) {
         entry.outcome = run.state;
     }
     state.notify(Notice::Scaling(cluster.clone()));
@@ -218,9 +213,4 @@ pub(crate) fn passes_over_failure(run: &Run, step: &RunStep) -> bool {
     is_rollback(run)
         && run.rollout.is_none()
         && (has_reached_all || step.failed as usize + 1 < successes + LEAD_OF_FAILURES_MAX)
-}
-
-/// Whether a task is a `verify` that has failed as it would have before its rollback. It then counts like an optional step.
-pub(crate) fn was_false_before(state: &State, task: &Task) -> bool {
-    task_facts::failure(state, task).as_deref() == Some(&TaskFailure::FalseBefore)
 }

@@ -1,8 +1,9 @@
 //! The failures that neither stop nor undo a release.
 
-use rscaler_model::{Name, OnFailure, Run, RunId, RunStep, SourceKind, When};
+use rscaler_model::{Name, OnFailure, Run, RunStep, SourceKind, When};
 
 use crate::State;
+use crate::balancing::drains::was_absent;
 
 /// The most hosts that are searched for one that answers.
 pub(super) const WITNESSES_MAX: usize = 256;
@@ -30,7 +31,7 @@ fn may_cause_or_fix_failure(state: &State, run: &Run, host: &Name) -> bool {
         return true;
     }
     let failed_before_run =
-        state.scaling.host(host).health_gate.is_some_and(|(_, since)| since <= run.created);
+        state.balancing.host(host).health_gate.is_some_and(|(_, since)| since <= run.created);
     failed_before_run && has_begun(state, run) && !was_absent(state, run.id, host)
 }
 
@@ -46,11 +47,6 @@ pub(super) fn is_silent_alone(state: &State, cluster: &Name, host: &Name) -> boo
             .any(|other| state.is_reached(other) && state.is_set_up(other) && state.cordon(other).is_none())
 }
 
-/// Whether a host has been out of service since before this release changed any host. A failure there says little about the release.
-pub(crate) fn was_absent(state: &State, run: RunId, host: &Name) -> bool {
-    state.scaling.host(host).absent_before == Some(run)
-}
-
 /// Called before a step drains its hosts.
 pub(super) fn note_absent_hosts(state: &mut State, run: &Run, step: &RunStep) {
     let Some(cluster) = state.cluster_released_by(run) else { return };
@@ -60,7 +56,7 @@ pub(super) fn note_absent_hosts(state: &mut State, run: &Run, step: &RunStep) {
     let batch = run.rollout.as_ref().map_or(&[][..], |rollout| &rollout.batch);
     for host in batch {
         if was_absent(state, run.id, host) && state.is_in_service(host) {
-            state.scaling.change_host(host, |row| row.absent_before = None);
+            state.balancing.change_host(host, |row| row.absent_before = None);
         }
     }
     if has_begun(state, run) || batch.iter().any(|host| state.is_drained_by_job(host)) {
@@ -77,14 +73,14 @@ pub(super) fn note_absent_hosts(state: &mut State, run: &Run, step: &RunStep) {
         members.len() == 1 && source.is_none_or(|source| source.kind == SourceKind::Promotion);
     let absent = state.nodes_of(cluster).filter(|host| {
         let is_canary =
-            guards_last_member && state.scaling.host(host).stranding.is_some() && !state.is_out(host);
+            guards_last_member && state.balancing.host(host).stranding.is_some() && !state.is_out(host);
         !is_canary
             && !members.contains(host)
             && state.is_set_up(host)
             && state.turn_of(host).is_none_or(|holder| holder == run.id)
     });
     for host in Vec::from_iter(absent.cloned()) {
-        state.scaling.change_host(&host, |row| row.absent_before = Some(run.id));
+        state.balancing.change_host(&host, |row| row.absent_before = Some(run.id));
     }
 }
 

@@ -1,18 +1,23 @@
 //! The rules for releases that depend on the feature level. [`super::frozen`] has their earlier versions.
 
-use rscaler_model::{Name, Run, RunId, RunStep};
+use std::collections::BTreeMap;
+
+use rscaler_model::{Name, ProjectVersion, Run, RunId, RunStep};
 
 use super::catch_up::{self, CatchUp};
+use super::reuse::automatic;
 use super::{
-    Release, doubts, history, inputs, installed, key_changes, results, rollbacks, tolerance, waiting,
+    Release, deviations, history, inputs, installed, key_changes, results, rollbacks, tolerance, waiting,
 };
+use crate::planned_step::Planned;
+use crate::runs::waiting::only_waits;
 use crate::{State, job_queue};
 
 crate::versioned_rules! {
     fn end_run(state: &mut State, run: &Run) = |state, run| {
         inputs::record_projects(state, run);
         results::record(state, run);
-        doubts::note(state, run);
+        deviations::note(state, run);
     };
     // The planner begins the runs.
     fn each_second(state: &mut State) = |_| ();
@@ -33,8 +38,18 @@ crate::versioned_rules! {
     fn spared_entry(state: &State, cluster: &Name, new: &Release) -> Option<u64> = history::last_different;
     fn has_version(state: &State, host: &Name, job: &Name) -> bool
         = |state, host, job| state.releases_on(host).contains_key(job);
-    fn is_at_work(state: &State, run: &Run) -> bool = |state, run| !waiting::only_waits(state, run);
+    fn is_at_work(state: &State, run: &Run) -> bool = |state, run| !only_waits(state, run);
     fn release_at_work(state: &State, cluster: &Name) -> Option<RunId> = waiting::release_at_work;
     fn is_changing(state: &State, run: &Run, host: &Name) -> bool = waiting::is_changing;
     fn is_busy_with_release(state: &State, cluster: &Name, host: &Name) -> bool = waiting::is_busy_with_release;
+    fn waits_for_run(state: &State, run: &Run, other: &Run, is_ahead: bool) -> bool = waiting::waits_for_run;
+    fn broken_by_rollback(state: &State, run: &Run) -> Option<Name> = rollbacks::broken_host;
+    fn stored_commit(state: &State, run: RunId, project: &Name) -> Option<ProjectVersion> = rollbacks::stored_commit;
+    fn stops_at(state: &State, run: &Run, failed: &Name) -> bool = rollbacks::stops_at;
+    fn passes_over_failure(state: &State, run: &Run, step: &RunStep) -> bool
+        = |_, run, step| rollbacks::passes_over_failure(run, step);
+    fn use_results(state: &State, steps: &mut [Planned], recorded: &BTreeMap<String, String>)
+        = |_, steps, recorded| inputs::use_results(steps, recorded);
+    fn hosts_to_roll_back(state: &mut State, run: &Run, cluster: &Name, job: &Name) -> Vec<Name>
+        = automatic::hosts_to_roll_back;
 }

@@ -2,45 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
-
 use super::{Release, is_for_members};
+use crate::balancing::host::HostRelease;
 use crate::task_facts::failed_hosts;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use crate::{Notice, State};
 use rscaler_model::{
-    Arguments, Elapsed, HostState, MachineStage, Name, PlanId, Rollout, Run, RunId, RunStep, Target, Task,
-    TaskState, stored,
+    Arguments, HostState, MachineStage, Name, PlanId, Rollout, Run, RunStep, Target, Task, TaskState,
 };
 
 const VALUES_BYTES_MAX: usize = 200;
 /// The most runs in a chain of retries that are examined.
 const RETRIES_MAX: usize = 32;
-
-/// The release of one job that is installed on a host.
-#[stored(fields = 3)]
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct HostRelease {
-    /// The run of the release, also if the node has caught up in another one.
-    pub run: RunId,
-    /// Its values and its ref, in words.
-    pub values: String,
-    /// False if not all steps have succeeded on the node.
-    pub is_whole: bool,
-    #[since(rscaler_model::level::PLANS)]
-    pub(crate) unconfirmed: Option<super::Unconfirmed>,
-}
-
-/// Keeps a host out of service until it has the releases of its cluster.
-#[stored(fields = 3)]
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Backlog {
-    /// Why the last attempt to install a release on the host failed.
-    pub(crate) failure: Option<String>,
-    pub(crate) failures: u32,
-    pub(crate) not_before: Elapsed,
-}
 
 /// What a run has done to a node that its steps choose.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -63,7 +36,7 @@ fn key_of(step: &RunStep) -> StepKey<'_> {
 impl State {
     /// The releases that are installed on a host, by the name of the job. The map is empty if no release has reached the host.
     pub fn releases_on(&self, node: &Name) -> &BTreeMap<Name, HostRelease> {
-        &self.scaling.host(node).releases
+        &self.balancing.host(node).releases
     }
 
     /// Groups the members of a cluster by their installed release, for each job whose wanted release is not on all of them.
@@ -72,7 +45,8 @@ impl State {
         cluster: &'a Name,
     ) -> BTreeMap<&'a Name, Vec<(&'a HostRelease, Vec<&'a Name>)>> {
         let mut found = BTreeMap::<_, Vec<(&HostRelease, Vec<&Name>)>>::new();
-        let has_any = self.scaling.releases.contains(cluster) && self.open_releases(cluster).next().is_none();
+        let has_any =
+            self.releases.by_cluster.contains(cluster) && self.open_releases(cluster).next().is_none();
         for node in if has_any { self.members_of(cluster) } else { BTreeSet::new() } {
             for (job, has) in self.releases_on(node).iter().filter(|(_, has)| has.unconfirmed.is_none()) {
                 let groups = found.entry(job).or_default();
@@ -231,7 +205,7 @@ impl State {
                 is_whole,
                 unconfirmed: None,
             };
-            self.scaling.change_host(node, |host| _ = host.releases.insert(release.job.clone(), has));
+            self.balancing.change_host(node, |host| _ = host.releases.insert(release.job.clone(), has));
             if is_whole {
                 self.end_stranding_by(node, &release.job);
                 super::key_changes::end_after_release(self, node, release.run);
@@ -243,9 +217,9 @@ impl State {
     /// Removes a job's release from the records of all hosts, because the job was deleted or is no longer a release.
     pub(super) fn forget_versions(&mut self, job: &Name) {
         super::versioned::job_left(self, job);
-        let nodes = self.scaling.hosts.iter().filter(|(_, host)| host.releases.contains_key(job));
+        let nodes = self.balancing.hosts().iter().filter(|(_, host)| host.releases.contains_key(job));
         for node in nodes.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
-            self.scaling.change_host(&node, |host| _ = host.releases.remove(job));
+            self.balancing.change_host(&node, |host| _ = host.releases.remove(job));
         }
     }
 

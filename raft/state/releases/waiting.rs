@@ -1,27 +1,11 @@
 //! A run that only waits changes no host. So it neither keeps hosts from catching up nor delays a rollback.
 
 use rscaler_model::holds::StepWait;
-use rscaler_model::{
-    ActionKind, HostState, Name, Run, RunId, RunStep, SourceKind, StepPart, StepState, TaskState,
-};
+use rscaler_model::{HostState, Name, Run, RunId, RunStep, SourceKind, StepPart};
 
 use crate::State;
-use crate::release_reuse::kind_of;
-
-/// Whether an open run waits for a person, for another run, or in a step that pauses.
-pub(crate) fn only_waits(state: &State, run: &Run) -> bool {
-    let Some(step) = run.steps.get(run.current as usize) else { return false };
-    let is_pause = state.plan(&step.plan).is_some_and(|action| matches!(action.kind, ActionKind::Pause(_)));
-    step.state == StepState::NeedsApproval
-        || is_pause && step.state == StepState::Running
-        || run.is_paused && !has_task_at_work(state, step)
-        || matches!(state.step_wait(run.id), Some(StepWait::EarlierRun(_) | StepWait::OtherDrain(..)))
-}
-
-fn has_task_at_work(state: &State, step: &RunStep) -> bool {
-    let mut tasks = step.tasks.iter().filter_map(|id| state.task(id));
-    tasks.any(|task| task.state != TaskState::Queued && !task.state.is_final())
-}
+use crate::release_source::kind_of;
+use crate::runs::waiting::only_waits;
 
 /// The release for which a new machine waits. A paused release does not count, because it may take hours, even if
 /// its last task still runs. Nor does a release that can't drain the last serving host, because it waits for that very machine.

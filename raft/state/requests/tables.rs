@@ -2,11 +2,10 @@
 
 use rscaler_model::RequestId;
 
-use super::CachedOutcome;
-use super::DedupIndex;
+use super::{CachedOutcome, DedupIndex};
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

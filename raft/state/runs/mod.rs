@@ -20,6 +20,7 @@ mod tables;
 pub(super) mod targets;
 pub(super) mod terminals;
 pub(super) mod versioned;
+pub(super) mod waiting;
 
 #[cfg(test)]
 mod runs_test;
@@ -38,7 +39,7 @@ pub(super) use tables::Tables;
 use super::{Notice, State};
 use crate::history::NewFact;
 use crate::limits::STEPS_MAX;
-use plans::Planned;
+use crate::planned_step::Planned;
 use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply, StartRun, What};
 use rscaler_model::{
     Action, ActionKind, Actor, Argument, Cause, Credential, Elapsed, FactCause, FactDetail, FactType, Kind,
@@ -240,7 +241,7 @@ impl State {
             drop(run);
             return self.ask_for_approval(id, index);
         }
-        crate::releases::versioned::before_step(self, &run, step);
+        self.before_release_step(&run, step);
         if self.waits_for_message(&run)
             || self.waits_for_machine(&run, index)
             || self.waits_for_drain(&run, index)
@@ -404,8 +405,8 @@ impl State {
         self.close_plans(id);
         self.release_projects(id);
         self.leave_machines(id);
-        crate::scaling::service::balancers::run_ended(self, id);
-        jobs::reuse::automatic::after_run(self, id);
+        crate::balancing::balancers::run_ended(self, id);
+        self.roll_back_after_run(id);
         self.notify_after(id);
     }
 

@@ -6,12 +6,11 @@ use std::sync::Arc;
 
 use super::versioned;
 use crate::State;
-use crate::scaling::releases::ReleasedStep;
+use crate::planned_step::Planned;
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, Approval, Arguments, JobCall, JobChoices, JobRun, Kind, Name, OnExecutorLoss, OnFailure,
-    PastBatches, PlanId, Revision, Run, RunId, RunOwner, RunState, RunStep, Scope, ScriptOptions, Spec, Step,
-    StepApproval, StepPart, StepState, StepTasks, Target, When, step_title,
+    Action, Arguments, JobCall, JobChoices, Kind, Name, OnFailure, PlanId, Revision, Run, RunId, RunOwner,
+    RunState, RunStep, Scope, ScriptOptions, Spec, Step, Target, step_title,
 };
 
 /// How many steps use each plan. Derived from the runs.
@@ -49,193 +48,6 @@ impl PlanUses {
 
     pub(crate) fn bytes(&self, plan: PlanId) -> u64 {
         self.0.get(&plan).map_or(0, |uses| uses.bytes)
-    }
-}
-
-/// A step of a run that is about to be created, with its action.
-pub(crate) struct Planned {
-    pub(crate) step: RunStep,
-    action: Arc<Action>,
-    job: Option<Arc<JobRun>>,
-    /// The step results, copied from an earlier run, that the new run starts with.
-    results: BTreeMap<String, String>,
-}
-
-impl Planned {
-    fn new(
-        name: Option<Name>,
-        (plan, action): (PlanId, &Arc<Action>),
-        target: &Target,
-        on_failure: OnFailure,
-    ) -> Planned {
-        let step = RunStep {
-            action: name,
-            plan,
-            target: target.clone(),
-            on_failure,
-            state: StepState::Waiting,
-            tasks: StepTasks::default(),
-            released: 0,
-            ended: 0,
-            failed: 0,
-            unbegun: 0,
-            is_inner: false,
-            with: Arguments::new(),
-            when: When::Succeeded,
-            approval: None,
-            part: StepPart::Once,
-            past: PastBatches::default(),
-            excused: 0,
-            is_evidence: false,
-            target_template: None,
-            on_rollback: None,
-            has_recorded_result: false,
-        };
-        Planned { step, action: Arc::clone(action), job: None, results: BTreeMap::new() }
-    }
-
-    /// The same step as in an earlier run, without its approval. `action` is the one that the step names by its id.
-    pub(super) fn like(step: &RunStep, action: &Arc<Action>) -> Planned {
-        let mut planned =
-            Planned::new(step.action.clone(), (step.plan, action), &step.target, step.on_failure);
-        planned.step.when = step.when;
-        planned.step.part = step.part;
-        planned.step.on_rollback = step.on_rollback;
-        planned.step.has_recorded_result = step.has_recorded_result;
-        planned.step.target_template.clone_from(&step.target_template);
-        planned.with(step.with.clone())
-    }
-
-    pub(crate) fn action(&self) -> &Arc<Action> {
-        &self.action
-    }
-
-    pub(crate) fn target(&self) -> &Target {
-        &self.step.target
-    }
-
-    pub(crate) fn arguments(&self) -> &Arguments {
-        &self.step.with
-    }
-
-    pub(super) fn when(&self) -> When {
-        self.step.when
-    }
-
-    pub(super) fn run_step(&self) -> &RunStep {
-        &self.step
-    }
-
-    /// The same step in a rollout.
-    pub(super) fn in_rollout(mut self, part: StepPart) -> Planned {
-        self.step.part = part;
-        if self.action.kind.content().needs_node() { self } else { self.at(Target::Nowhere) }
-    }
-
-    /// The job that it is a step of.
-    pub(crate) fn job(&self) -> Option<&Arc<JobRun>> {
-        self.job.as_ref()
-    }
-
-    pub(super) fn of_job(self, job: Option<&Arc<JobRun>>) -> Planned {
-        Planned { job: job.cloned(), ..self }
-    }
-
-    pub(crate) fn into_parts(self) -> (RunStep, Arc<Action>) {
-        (self.step, self.action)
-    }
-
-    /// The same step with the action that `change` returns, if it returns one.
-    pub(crate) fn changed(mut self, change: impl FnOnce(&Action) -> Option<Action>) -> Planned {
-        if let Some(action) = change(&self.action) {
-            (self.step.plan, self.action) = (PlanId::of(&action), Arc::new(action));
-        }
-        self
-    }
-
-    /// See [`Action::careful_spread`].
-    pub(super) fn careful(self) -> Planned {
-        if self.step.target == Target::Script {
-            return self;
-        }
-        self.changed(|action| action.careful_spread().map(|spread| Action { spread, ..action.clone() }))
-    }
-
-    pub(crate) fn with(mut self, arguments: Arguments) -> Planned {
-        self.step.with = arguments;
-        self
-    }
-
-    /// The same step with further values, which replace those that it has.
-    pub(crate) fn also_with(mut self, arguments: &Arguments) -> Planned {
-        self.step.with.extend(arguments.clone());
-        self
-    }
-
-    /// Plans a step of a release for one host that catches up. It needs no approval, because the release was already approved.
-    pub(crate) fn of_release(
-        step: &ReleasedStep,
-        node: &Name,
-        job: &Arc<JobRun>,
-        results: &BTreeMap<String, String>,
-    ) -> Planned {
-        // Retry the step if its executor is lost, as in a deployment: the failure of a peer must not fail the machine.
-        let action = Arc::new(Action { on_executor_loss: OnExecutorLoss::Retry, ..(*step.action).clone() });
-        let mut planned = Planned::new(
-            step.name.clone(),
-            (PlanId::of(&action), &action),
-            &Target::Named(node.clone()),
-            step.on_failure,
-        );
-        (planned.step.with, planned.step.when) = (step.with.clone(), step.when);
-        planned.step.on_rollback = step.on_rollback;
-        Planned { job: Some(Arc::clone(job)), results: results.clone(), ..planned }
-    }
-
-    pub(super) fn with_results(self, results: &BTreeMap<String, String>) -> Planned {
-        Planned { results: results.clone(), ..self }
-    }
-
-    pub(super) fn results(&self) -> &BTreeMap<String, String> {
-        &self.results
-    }
-
-    pub(crate) fn plan(&self) -> PlanId {
-        self.step.plan
-    }
-
-    pub(crate) fn at(mut self, target: Target) -> Planned {
-        self.step.target = target;
-        self.step.target_template = None;
-        self
-    }
-
-    /// The same step, which also waits for this approval.
-    pub(crate) fn approved_by(mut self, rule: Option<Approval>) -> Planned {
-        let own = self.step.approval.as_ref().map(|approval| approval.rule);
-        let rule = Approval::stricter(rule, own);
-        self.step.approval = rule.map(|rule| StepApproval { rule, deadline: None, decision: None });
-        self
-    }
-
-    /// A step that does a part of this one. Only the first part asks for approval.
-    pub(crate) fn part(&self, action: Arc<Action>, target: &Target, is_inner: bool) -> Planned {
-        let step = RunStep { plan: PlanId::of(&action), target: target.clone(), ..self.step.clone() };
-        let planned = Planned { step, action, job: None, results: BTreeMap::new() };
-        if is_inner { planned.inside(self) } else { planned }
-    }
-
-    /// The same step as a part of `outer`, from which it takes the values for its parameters.
-    pub(crate) fn inside(mut self, outer: &Planned) -> Planned {
-        let mut arguments = outer.step.with.clone();
-        arguments.retain(|name, _| self.action.parameters.iter().any(|parameter| parameter.name == *name));
-        (self.step.is_inner, self.step.approval) = (true, None);
-        self.with(arguments)
-    }
-
-    /// A step whose action is part of the request.
-    pub(crate) fn inline(action: &Arc<Action>, target: &Target, on_failure: OnFailure) -> Planned {
-        Planned::new(None, (PlanId::of(action), action), target, on_failure)
     }
 }
 
@@ -335,7 +147,7 @@ impl State {
     ) -> Result<Vec<Planned>, Rejection> {
         let mut call = call.cloned();
         if let Some(JobCall { name, with }) = &mut call {
-            super::jobs::values::add_those_of_cluster(self, name, scope, with);
+            self.add_values_of_cluster(name, scope, with);
         }
         self.plan_steps(steps, call.as_ref())
     }

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use super::jobs::reuse;
-use super::plans::Planned;
 use super::versioned;
 use crate::State;
+use crate::planned_step::Planned;
+use crate::release_source::kind_of;
 use rscaler_command::{Outcome, Rejection, Reply, RetryRun};
 use rscaler_model::{
     Action, ActionKind, Approval, Argument, Cause, HostState, JobRun, Kind, LeftOutFor, Name, Origin, Run,
@@ -40,7 +40,7 @@ impl State {
             }
             let Some(planned) = self.plan_again(step) else { continue };
             let mut planned = planned.with(with).of_job(job.as_ref());
-            if reuse::kind_of(&run).is_some() {
+            if kind_of(&run).is_some() {
                 planned = planned.with_results(&run.results);
             }
             let planned =
@@ -82,7 +82,7 @@ impl State {
             return Err(Rejection::conflict(message));
         }
         // An automatic rollback has skipped the job's approvals, and the cluster may want another release by now.
-        if let Some(SourceKind::AutomaticRollback(_)) = reuse::kind_of(run) {
+        if let Some(SourceKind::AutomaticRollback(_)) = kind_of(run) {
             return Err(Rejection::conflict(format!(
                 "run {id} was an automatic rollback: use `rscaler releases rollback`"
             )));

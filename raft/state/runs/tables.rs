@@ -12,9 +12,9 @@ use super::plans::PlanUses;
 use super::schedules::ScheduleProgress;
 use super::shares::{Budget, Shares};
 use crate::holds::frozen::Hold;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {
@@ -62,6 +62,10 @@ impl Tables {
 
     pub(crate) fn open(&self) -> &BTreeSet<RunId> {
         &self.open
+    }
+
+    pub(crate) fn open_of_jobs(&self) -> &BTreeMap<Name, BTreeSet<RunId>> {
+        &self.open_of_jobs
     }
 
     pub(crate) fn shares(&self) -> &Shares {

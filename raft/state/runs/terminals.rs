@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::plans::Planned;
 use crate::State;
+use crate::planned_step::Planned;
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
 use rscaler_model::{
     Cause, Executor, Name, OnFailure, Origin, PeerId, RunOwner, Scope, Target, TerminalAction,

@@ -1,21 +1,18 @@
 //! The rules for runs and jobs that depend on the feature level. [`super::frozen`] has their earlier versions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::held_steps::{self, Slots};
-use super::jobs::reuse::automatic;
 use super::jobs::{narrowing, values};
-use super::plans::{self, Planned};
 use super::rollouts::{last_host, yielding};
-use super::{by_hand, retries, targets};
-use crate::releases::{inputs, rollbacks, waiting};
-use crate::{State, host_history};
+use super::{by_hand, plans, retries, targets};
+use crate::State;
+use crate::planned_step::Planned;
 use rscaler_command::{Rejection, StartJob};
 use rscaler_model::holds::{NotBack, StepWait, TriggerHold};
 use rscaler_model::{
-    Action, Arguments, HostRun, Incident, Job, LeftOut, MachineStage, Name, Parameter, ProjectVersion,
-    RolloutHost, Run, RunAlerts, RunId, RunStep, Target, Timestamp, Trigger, ValidationErrors,
-    check_job_values,
+    Action, Arguments, Job, LeftOut, MachineStage, Name, Parameter, RolloutHost, Run, RunAlerts, RunId,
+    RunStep, Target, Timestamp, Trigger, ValidationErrors, check_job_values,
 };
 
 crate::versioned_rules! {
@@ -43,7 +40,6 @@ crate::versioned_rules! {
         = narrowing::with_chosen_hosts;
     fn selects_within(state: &State, job: &Job, cluster: Option<&Name>) -> bool = narrowing::selects_within;
     fn inline_title(state: &State, step: &RunStep) -> Option<String> = plans::inline_title;
-    fn runs_before(state: &State, incident: &Incident) -> Vec<HostRun> = host_history::runs_before;
     fn refused_risk(state: &State, run: &Run) -> Option<String> = retries::refused_risk;
     fn note_left_out(state: &mut State, id: RunId, nodes: Vec<LeftOut>) = |state, id, nodes| {
         held_steps::hosts::note_left_out(state, id, &nodes);
@@ -62,17 +58,7 @@ crate::versioned_rules! {
         = yielding::take_turns_back;
     fn may_undrain(state: &State, run: &Run, host: &Name) -> bool
         = |state, run, host| state.turn_of(host) == Some(run.id);
-    fn waits_for_run(state: &State, run: &Run, other: &Run, is_ahead: bool) -> bool = waiting::waits_for_run;
     fn change_kept_by_retry(state: &State, host: &RolloutHost) -> Option<Timestamp> = |_, host| host.changed;
-    fn broken_by_rollback(state: &State, run: &Run) -> Option<Name> = rollbacks::broken_host;
-    fn stored_commit(state: &State, run: RunId, project: &Name) -> Option<ProjectVersion> = rollbacks::stored_commit;
-    fn stops_at(state: &State, run: &Run, failed: &Name) -> bool = rollbacks::stops_at;
-    fn passes_over_failure(state: &State, run: &Run, step: &RunStep) -> bool
-        = |_, run, step| rollbacks::passes_over_failure(run, step);
-    fn use_results(state: &State, steps: &mut [Planned], recorded: &BTreeMap<String, String>)
-        = |_, steps, recorded| inputs::use_results(steps, recorded);
-    fn hosts_to_roll_back(state: &mut State, run: &Run, cluster: &Name, job: &Name) -> Vec<Name>
-        = automatic::hosts_to_roll_back;
     fn asks_for_test(state: &State, target: &Target, run: &Run) -> bool = targets::asks_for_test;
     fn refused_field(state: &State, action: &Action, run: &Run) -> Option<(&'static str, &'static str)>
         = targets::refused_field;

@@ -2,12 +2,15 @@
 
 use crate::State;
 use crate::history::NewFact;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use rscaler_command::{Outcome, Reply};
 use rscaler_model::{Actor, FactDetail, FactType, Kind, Name, cluster_place};
 
 /// The most failures that are kept. Further ones are only in the logs of peers.
 const FAILURES_MAX: usize = 4096;
+
+/// The counter of the series that record the size of each scaled cluster, and what its rules measure.
+pub const SCALING_COUNTER: &str = "~scaling";
 
 impl State {
     pub(crate) fn note_cluster_reading(

@@ -10,9 +10,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::State;
-use crate::limits;
-use crate::objects::config::Preview;
+use crate::preview::Preview;
+use crate::{State, limits};
 use rscaler_model::{FormerNode, Kind, Name, Node, Object, SeriesId, SeriesKey, Timestamp};
 use rscaler_series::split_former;
 

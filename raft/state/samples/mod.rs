@@ -1,6 +1,6 @@
 //! Samples, and the results of checks. A check is one attempt to read a counter on a node.
 
-mod cluster_readings;
+pub(super) mod cluster_readings;
 pub(super) mod former_nodes;
 mod frozen;
 mod metadata;
@@ -23,9 +23,9 @@ use std::time::Duration;
 
 pub(super) use tables::Tables;
 
-use super::tasks::shorten;
 use super::{Notice, SCALING_COUNTER, State};
 use crate::history::NewFact;
+use crate::text::shorten;
 use rscaler_command::{
     CheckBatch, CheckReport, Collected, Outcome, Rejection, Reply, RowSeries, SampleBatch, SampleRow,
     SampleSource, UNMEASURED,
@@ -34,7 +34,7 @@ use rscaler_decide::watch::Watch;
 use rscaler_labels::is_stale;
 use rscaler_model::{
     Actor, CheckOutput, CheckStatus, ClusterSelector, Counter, CounterSource, FactType, FailureKind, Kind,
-    Name, trigger_of_counter,
+    Name, Parse, trigger_of_counter,
 };
 use rscaler_series::{At, Owner, PREFETCHED, QuotaExceeded, SeriesId, SeriesKey, SetAside, labelled};
 
@@ -510,6 +510,12 @@ fn end_in_watches(state: &mut State, gone: &[(SeriesId, Arc<SeriesKey>)]) {
 /// Whether a counter may have series of a whole cluster.
 pub fn may_have_cluster_series(state: &State, counter: &Counter) -> bool {
     counter.is_read_on_clusters() || versioned::accepts_cluster_samples(state, &counter.source)
+}
+
+/// Whether a counter runs a Nagios plugin.
+pub(crate) fn is_plugin(state: &State, counter: &Name) -> bool {
+    let source = state.counter(counter).map(|spec| &spec.source);
+    matches!(source, Some(CounterSource::Ssh(script)) if script.parse == Parse::Nagios)
 }
 
 #[cfg(test)]

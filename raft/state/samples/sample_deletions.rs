@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::State;
 use crate::history::NewFact;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use rscaler_command::{Outcome, Reply};
 use rscaler_model::{
     FactDetail, FactType, Name, NoData, Origin, SeriesId, SeriesKey, Subject, cluster_of_place,

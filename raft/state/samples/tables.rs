@@ -7,9 +7,9 @@ use rscaler_model::{CheckStatus, FormerNode, MetricMetadata, Name, SeriesId};
 use super::former_nodes::ByCluster;
 use super::sample_room::SampleRoom;
 use super::ssh_outages::SshOutage;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::{former_nodes, sample_room, ssh_outages};
 use crate::State;
-use crate::objects::config::Preview;
+use crate::preview::Preview;
 use rscaler_model::{CheckStatus, Counter, CounterSource, Kind, Name, Node, Timestamp};
 use rscaler_series::{Retention, SeriesId, SeriesKey};
 

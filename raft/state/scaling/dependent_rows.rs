@@ -6,9 +6,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::releases::Releases;
-use super::releases::versions::{Backlog, HostRelease};
-use super::service::turns::Stranding;
+use crate::balancing::drains::Stranding;
+use crate::balancing::host::{Backlog, HostRelease};
 use crate::{Notice, State};
 use rscaler_model::{Cordon, FailedSubnet, Kind, Name, RecordedKeys, Scaling, stored};
 
@@ -55,17 +54,17 @@ pub(crate) struct OfProfile {
 impl State {
     pub(crate) fn stay_of(&self, node: &Name) -> Option<Stay> {
         let cluster = &self.node(node)?.cluster;
-        let host = self.scaling.host(node);
+        let host = self.balancing.host(node);
         Some(Stay {
             cluster_uid: self.object(Kind::Cluster, cluster)?.meta.uid,
             releases: host.releases.clone(),
             released: if host.backlog.is_some() {
                 host.application.release
-            } else if super::releases::history::incomplete(self, cluster).next().is_some() {
+            } else if crate::releases::history::incomplete(self, cluster).next().is_some() {
                 // The cluster may accept that release while the node is away.
                 self.releases_of(cluster).last().map_or(0, |release| release.number)
             } else {
-                self.release_count(cluster)
+                self.releases.count_of(cluster)
             },
             backlog: host.backlog.clone(),
             stranding: host.stranding.clone(),
@@ -78,21 +77,21 @@ impl State {
     pub(crate) fn continue_stay(&mut self, node: &Name, stay: &Stay, was_deleted: bool, has_releases: bool) {
         // Restore the cordon only after a deletion. A host that only moved has kept its cordon, and that cordon may have ended since.
         if was_deleted && let Some(cordon) = &stay.cordon {
-            self.scaling.cordons.insert(node.clone(), cordon.clone());
+            self.balancing.put_cordon(node, cordon.clone());
         }
         let Some(cluster) = self.node(node).map(|host| host.cluster.clone()) else { return };
         if self.object(Kind::Cluster, &cluster).is_none_or(|object| object.meta.uid != stay.cluster_uid) {
             return;
         }
         if !has_releases {
-            self.scaling.change_host(node, |host| host.stranding.clone_from(&stay.stranding));
+            self.balancing.change_host(node, |host| host.stranding.clone_from(&stay.stranding));
             self.notify(Notice::Scaling(cluster));
             return;
         }
         let mut releases = stay.releases.clone();
         releases.retain(|job, _| self.job(job).is_some_and(|job| job.is_release));
         let has_missed = self.releases_of(&cluster).iter().any(|release| release.number > stay.released);
-        self.scaling.change_host(node, |host| {
+        self.balancing.change_host(node, |host| {
             host.releases = releases;
             host.stranding.clone_from(&stay.stranding);
             host.backlog = has_missed.then(|| stay.backlog.clone().unwrap_or_default());
@@ -101,13 +100,9 @@ impl State {
         self.notify(Notice::Scaling(cluster));
     }
 
-    fn release_count(&self, cluster: &Name) -> u64 {
-        self.scaling.releases.get(cluster).map_or(0, |row| row.count)
-    }
-
     pub(crate) fn dependent_rows_of_cluster(&self, cluster: &Name) -> OfCluster {
         OfCluster {
-            released: self.release_count(cluster),
+            released: self.releases.count_of(cluster),
             failed_subnets: self.scaling.failed_subnets.get(cluster).cloned(),
             removed: self.scaling.removed.get(cluster).cloned(),
         }
@@ -115,9 +110,7 @@ impl State {
 
     pub(crate) fn give_back_to_cluster(&mut self, cluster: &Name, kept: &OfCluster) {
         if kept.released > 0 {
-            self.scaling
-                .releases
-                .insert(cluster.clone(), Releases { count: kept.released, ..Releases::default() });
+            self.releases.restore_count(cluster, kept.released);
         }
         if let Some(subnets) = &kept.failed_subnets {
             self.scaling.failed_subnets.insert_shared(cluster.clone(), Arc::clone(subnets));

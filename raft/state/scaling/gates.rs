@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use super::healing::is_given_up_for_dead;
-use super::releases::catch_up::CatchUp;
 use crate::State;
+use crate::balancing::verdict::is_given_up_for_dead;
+use crate::releases::catch_up::CatchUp;
+use crate::runs::held_steps::Gate;
 use rscaler_model::holds::StepWait;
 use rscaler_model::{
     ActionKind, DeployPart, Machine, Name, RemovePart, ReplaceReason, Run, RunStep, StepState, Target,
@@ -17,15 +18,6 @@ const RELEASE_WAIT: Duration = Duration::from_secs(300);
 /// `NOTICE_FOR_STEPS` after the notice.
 const NOTICE: Duration = Duration::from_secs(120);
 const NOTICE_FOR_STEPS: Duration = Duration::from_secs(90);
-
-/// Whether a step may begin.
-pub(crate) enum Gate {
-    Open,
-    /// The step has to wait, for this reason.
-    Closed(StepWait),
-    /// The step can never begin, for this reason.
-    Failed(String),
-}
 
 impl State {
     /// The node that the step at `index` deploys or removes, if it is a part of such an action.
@@ -72,7 +64,7 @@ impl State {
         };
         if is_deletion && matches!(gate, Gate::Open) && self.has_rotation() && self.node(node).is_some() {
             // Remember that the host was idle. If the deletion has to be repeated, the host may send no further sample to show that.
-            self.scaling.change_host(node, |host| host.leaving.is_idle = true);
+            self.balancing.change_host(node, |host| host.leaving.is_idle = true);
         }
         match &gate {
             Gate::Closed(why) => self.set_waiting(node, Some(&why.to_string())),
@@ -100,11 +92,11 @@ impl State {
 
     fn gate_to_service(&mut self, node: &Name, cluster: &Name, since: Timestamp) -> Gate {
         // A release that waits for a person may take hours, and the machine is needed now.
-        let at_work = match super::releases::versioned::release_at_work(self, cluster) {
+        let at_work = match crate::releases::versioned::release_at_work(self, cluster) {
             Some(run) if self.globals.clock.wall.since(since) < RELEASE_WAIT => Some(run),
             _ => None,
         };
-        match (super::releases::versioned::catch_up(self, node, cluster, at_work.is_none()), at_work) {
+        match (crate::releases::versioned::catch_up(self, node, cluster, at_work.is_none()), at_work) {
             (CatchUp::Failed(why), _) => Gate::Failed(why),
             (_, Some(run)) => Gate::Closed(StepWait::OpenRelease(Some(run))),
             (CatchUp::Running(why), None) => Gate::Closed(why),
@@ -120,7 +112,7 @@ impl State {
         if super::ownership::awaits_provider(self, &machine.cluster) {
             return Gate::Closed(StepWait::ClusterRestored);
         }
-        let host = self.scaling.host(node);
+        let host = self.balancing.host(node);
         let grace = if idle.is_some() { NOTICE } else { NOTICE_FOR_STEPS };
         let is_taken_back = machine.replace == Some(Interrupted)
             && host.notice.is_none_or(|at| self.globals.clock.wall.since(at) >= grace);
@@ -137,7 +129,7 @@ impl State {
             return Gate::Closed(StepWait::MachineInRelease(run));
         }
         // Do not wait for an unhealthy machine to become idle, because an application that hangs may look busy forever.
-        let has_worked = machine.replace != Some(Unhealthy) || self.scaling.application(node).is_retiring;
+        let has_worked = machine.replace != Some(Unhealthy) || self.application(node).is_retiring;
         let has_served = self.machine_facts(node).is_none_or(|facts| !facts.never_served);
         let must_be_idle = has_worked && has_served && !host.leaving.is_idle;
         if !must_be_idle {

@@ -5,15 +5,12 @@ use std::sync::Arc;
 use super::dependent_rows::{OfCluster, OfPolicy, OfProfile, Stay};
 use super::ownership::inquiries::{Inquiries, Inquiry};
 use super::ownership::{Disowned, Owners};
-use super::releases::catch_up::InstallFailure;
-use super::releases::deleted::DeletedRelease;
-use super::releases::key_changes::KeyChange;
-use super::releases::versions::{Backlog, HostRelease};
-use super::releases::{HistoryEntry, Release, ReleaseStatus, Unconfirmed};
-use super::service::Host;
-use super::service::turns::Stranding;
+use crate::balancing::drains::Stranding;
+use crate::balancing::host::{Backlog, Host, HostRelease, InstallFailure, KeyChange, Unconfirmed};
 use crate::golden::row;
 use crate::objects::dependent_rows::{DependentRows, Kept};
+use crate::releases::deleted::DeletedRelease;
+use crate::releases::{HistoryEntry, Release, ReleaseStatus};
 use crate::runs::deliveries::Taken;
 use crate::triggers::cooldowns::KeptRateLimits;
 use crate::{BackupProgress, prefix};
@@ -116,7 +113,7 @@ fn history(release: &Release) -> Vec<Entry> {
 
 fn records(release: &Release, has: &HostRelease) -> Vec<Entry> {
     let on_rollback = Some(rscaler_model::OnRollback::Skip);
-    let step = super::releases::ReleasedStep {
+    let step = crate::releases::ReleasedStep {
         name: None,
         action: Arc::new(testing::action()),
         target: rscaler_model::Target::Cluster,
@@ -126,8 +123,8 @@ fn records(release: &Release, has: &HostRelease) -> Vec<Entry> {
         on_rollback,
     };
     let restored = Release { steps: vec![step], is_restored: true, ..release.clone() };
-    let releases = super::releases::Releases { count: 3, last: vec![restored], candidate: None };
-    let record = super::releases::pins::Pins { is_record: true, ..Default::default() };
+    let releases = crate::releases::Releases { count: 3, last: vec![restored], candidate: None };
+    let record = crate::releases::pins::Pins { is_record: true, ..Default::default() };
     let doubts = [("a", Unconfirmed::OtherInput(RunId(8))), ("b", Unconfirmed::SkippedStep(RunId(8)))];
     let doubts = doubts.map(|(job, why)| (name(job), HostRelease { unconfirmed: Some(why), ..has.clone() }));
     let mut run = crate::golden::run();

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use super::versioned;
 use crate::State;
+use crate::balancing::verdict::is_given_up_for_dead;
 use crate::history::NewFact;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use rscaler_command::{MachineSeen, MachineState, Outcome, Reply};
 use rscaler_model::{
     Actor, Elapsed, FactDetail, FactType, FailureKind, Machine, MachineStage, Name, RemovePart,
@@ -118,7 +119,7 @@ impl State {
                 }
                 MachineState::Unhealthy | MachineState::Retiring | MachineState::Healthy => {
                     let unhealthy = seen.state != MachineState::Healthy;
-                    self.scaling.change_application(node, |application| {
+                    self.change_application(node, |application| {
                         application.is_retiring = seen.state == MachineState::Retiring
                     });
                     if unhealthy != self.machine_facts(node).is_some_and(|facts| facts.unhealthy) {
@@ -164,7 +165,7 @@ impl State {
     /// the machine is drained.
     pub(super) fn take_notice(&mut self, node: &Name, cluster: &Name) {
         let now = self.globals.clock.wall;
-        self.scaling.change_host(node, |host| _ = host.notice.get_or_insert(now));
+        self.balancing.change_host(node, |host| _ = host.notice.get_or_insert(now));
         if self.policy_of(cluster).is_none() {
             self.begin_removal(node, RemovePart::LeaveService, TAKEN_BACK);
         }
@@ -175,11 +176,6 @@ impl State {
     }
 }
 
-/// Whether a machine is being replaced because nothing can run there any more.
-pub(crate) fn is_given_up_for_dead(machine: &Machine) -> bool {
-    matches!(machine.replace, Some(ReplaceReason::Unreachable | ReplaceReason::Impaired))
-}
-
 /// Whether this result of a check shows that the host answered. A refused login counts as an answer: the SSH profile is probably wrong, and
 /// a new machine would not help.
 fn is_answer(failure: Option<FailureKind>) -> bool {
@@ -188,4 +184,11 @@ fn is_answer(failure: Option<FailureKind>) -> bool {
         failure,
         None | Some(Authentication | HostKey | Exit | Parse | Partly | Incomplete | TooMuchOutput)
     )
+}
+
+impl State {
+    /// Cancels the replacement of these hosts, so that their successors leave instead.
+    pub(crate) fn cancel_replacement(&mut self, cluster: &Name, hosts: &[Name]) {
+        versioned::keep_machines(self, cluster, hosts);
+    }
 }

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use crate::State;
+use crate::balancing::target_groups::balancers;
 use crate::history::NewFact;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use rscaler_command::{Change, Expect};
 use rscaler_model::level::MACHINE_FACTS;
 use rscaler_model::{
@@ -40,8 +41,7 @@ impl State {
     }
 
     pub(crate) fn is_unhealthy(&self, node: &Name) -> bool {
-        self.machine_facts(node).is_some_and(|facts| facts.unhealthy)
-            || self.scaling.application(node).is_unhealthy
+        self.machine_facts(node).is_some_and(|facts| facts.unhealthy) || self.application(node).is_unhealthy
     }
 
     /// Records why a machine waits. The start time of the wait changes only if the reason changes.
@@ -97,7 +97,7 @@ impl State {
             return true;
         }
         let registered = self.machine_facts(node).and_then(|facts| facts.registered.as_ref());
-        match registered.or(crate::target_groups::disowned_registrations(self, node)) {
+        match registered.or(self.disowned_registrations(node)) {
             Some(registered) => !registered.is_empty(),
             None => {
                 let profile = self.machine(node).and_then(|machine| self.profile_of(machine));
@@ -182,11 +182,6 @@ impl State {
         };
         self.configure_without_events(index, &[change]).is_ok()
     }
-}
-
-pub(super) fn balancers(profile: &Ec2Profile) -> impl Iterator<Item = Balancer> {
-    let classic = profile.load_balancers.iter().cloned().map(Balancer::Classic);
-    classic.chain(profile.target_groups.iter().cloned().map(Balancer::TargetGroup))
 }
 
 fn is_short_enough(registration: &Registration) -> bool {

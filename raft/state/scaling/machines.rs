@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::places::Places;
 use super::versioned;
 use crate::history::NewFact;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use crate::{Notice, State};
 use rscaler_command::{Change, Expect, Rejection};
 use rscaler_model::{
@@ -78,7 +78,7 @@ impl State {
                 }
             }
         }
-        let may_have_any = nodes > with_machine && (self.has_cordons() || !self.scaling.hosts.is_empty());
+        let may_have_any = nodes > with_machine && (self.has_cordons() || !self.balancing.hosts().is_empty());
         let aside = if may_have_any {
             let without_machine = self.nodes_of(cluster).filter(|node| self.machine(node).is_none());
             without_machine.filter(|node| !self.is_capacity(node)).count()
@@ -105,7 +105,7 @@ impl State {
     }
 
     /// Replaces the row of a machine, or deletes it.
-    pub(super) fn put_machine(&mut self, node: &Name, after: Option<Machine>) {
+    pub(crate) fn put_machine(&mut self, node: &Name, after: Option<Machine>) {
         let before = match after {
             Some(machine) => {
                 self.index_machine(node, &machine);
@@ -275,8 +275,7 @@ impl State {
             self.record(Actor::System, NewFact::new(FactType::HostInService).host(node).run(task.run));
             if self.scales_carefully() {
                 let last = TaskId(self.globals.next_task);
-                self.scaling
-                    .change_application(node, |application| _ = application.serves_after.get_or_insert(last));
+                self.change_application(node, |application| _ = application.serves_after.get_or_insert(last));
             }
             self.await_first_reading(&cluster, node);
             // If the cluster has a health check, the launch counts as a success only when the machine passes that check.
@@ -409,7 +408,7 @@ impl State {
                     self.node_failed(&machine.cluster, failure.clone());
                 }
                 _ => {
-                    if let Some((catch_up, _)) = self.scaling.application(&node).catch_up {
+                    if let Some((catch_up, _)) = self.application(&node).catch_up {
                         let _ = self.cancel_run(catch_up);
                     }
                     versioned::owe_removal_steps(self, &node, &machine);
@@ -430,7 +429,7 @@ impl State {
 
     /// Whether a run ended without its step that deploys or removes a node, for example because a backup failed or nobody approved it. The control
     /// plane's own runs have no other steps, and it still wants the change.
-    pub(super) fn has_skipped(&self, run: RunId, node: &Name) -> bool {
+    pub(crate) fn has_skipped(&self, run: RunId, node: &Name) -> bool {
         let Some(run) = self.run(run).filter(|run| !matches!(run.cause, Cause::Scaling { .. })) else {
             return false;
         };

@@ -9,7 +9,7 @@ use super::removals::removal;
 use super::versioned;
 use crate::State;
 use crate::limits::STEPS_MAX;
-use crate::runs::plans::Planned;
+use crate::planned_step::Planned;
 use rscaler_command::{Rejection, RejectionKind};
 use rscaler_decide::scale;
 use rscaler_model::{

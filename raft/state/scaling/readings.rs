@@ -105,7 +105,7 @@ impl State {
             if at.is_some()
                 && self.machine(node).is_some_and(|machine| machine.stage == MachineStage::Leaving)
             {
-                self.scaling.change_host(node, |host| host.leaving.busy_at = at);
+                self.balancing.change_host(node, |host| host.leaving.busy_at = at);
             }
         }
     }
@@ -123,7 +123,7 @@ impl State {
         self.policy_of(cluster)?.1.busy.as_ref()?;
         let readings = self.fresh_readings(cluster).filter(|readings| readings.at > since);
         let sign = readings.and_then(|readings| readings.sign(Purpose::Busy, Some(node)));
-        let busy_at = self.scaling.host(node).leaving.busy_at.filter(|at| *at > since);
+        let busy_at = self.balancing.host(node).leaving.busy_at.filter(|at| *at > since);
         let may_still_work = busy_at.is_some_and(|at| self.globals.clock.wall.since(at) < GRACEFUL_STOP);
         match (readings.and_then(|readings| readings.results.get(&Purpose::Busy)), sign) {
             (_, None) if readings.is_some_and(|readings| readings.unmatched.contains_key(&Purpose::Busy)) => {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::State;
 use crate::history::NewFact;
-use crate::runs::plans::Planned;
+use crate::planned_step::Planned;
 use rscaler_command::Attachment;
 use rscaler_model::{
     Action, ActionKind, Actor, Argument, Arguments, Cause, Choose, FactCause, FactDetail, FactType, Machine,
@@ -44,7 +44,7 @@ impl State {
     }
 
     /// Forgets the removed hosts with this name, because a person has given the name to a host.
-    pub(super) fn forget_removal(&mut self, cluster: &Name, name: &Name) {
+    pub(crate) fn forget_removal(&mut self, cluster: &Name, name: &Name) {
         if self.scaling.removed.get(cluster).is_some_and(|all| all.iter().any(|(old, _)| old == name))
             && let Some(all) = self.scaling.removed.get_mut(cluster)
         {
@@ -75,7 +75,7 @@ impl State {
         });
         self.set_waiting(node, None);
         let attachment = if self.may_drain(node) { Attachment::Detached } else { Attachment::Attached };
-        self.scaling
+        self.balancing
             .change_host(node, |host| (host.attachment, host.leaving) = (attachment, Default::default()));
         self.drop_run(run, "its cluster needs the node again");
     }

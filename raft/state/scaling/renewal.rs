@@ -68,7 +68,7 @@ impl State {
                     && self.has_rotation()
                     && self.lacks_sign_of_work(&cluster, node) =>
             {
-                self.scaling.change_host(node, |host| host.leaving.is_idle = true);
+                self.balancing.change_host(node, |host| host.leaving.is_idle = true);
                 self.record(origin.clone(), NewFact::new(FactType::RemovalForced).host(node));
                 return Ok(Reply::Done);
             }

@@ -6,13 +6,12 @@
 use std::collections::BTreeMap;
 
 use crate::State;
+use crate::samples::cluster_readings::SCALING_COUNTER;
 use rscaler_model::{
     Kind, MeasureSource, Name, Object, ScalingMeasure, ScalingPolicy, ScalingRule, Timestamp,
 };
 use rscaler_series::{At, KeyRef};
 
-/// The counter of these series.
-pub const SCALING_COUNTER: &str = "~scaling";
 /// The instance of the series with the number of nodes in service.
 pub const ACTUAL: &str = "actual";
 /// The instance of the series with the number of nodes that the cluster should have.

@@ -6,8 +6,8 @@ use rscaler_decide::shrinking::{Candidate, Candidates};
 use rscaler_model::health::Verdict;
 use rscaler_model::{Choose, Machine, Name, Purpose, Timestamp};
 
-use super::service::verdict;
 use crate::State;
+use crate::balancing::verdict;
 
 const HOUR_MS: i64 = 3_600_000;
 

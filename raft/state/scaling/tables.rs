@@ -1,27 +1,21 @@
 //! The tables and indexes of scaling. Only this folder can change them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use rscaler_command::PolicyReadings;
-use rscaler_model::balancers::BalancerRecord;
 use rscaler_model::level::{SCALING, TAGS};
-use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{
-    Application, Cordon, Elapsed, FailedSubnet, Load, Machine, MachineFacts, Name, RecordedKeys, RunId,
-    Scaling, Timestamp, stored,
+    Application, Elapsed, FailedSubnet, Load, Machine, MachineFacts, Name, RecordedKeys, RunId, Scaling,
+    stored,
 };
 use serde::{Deserialize, Serialize};
 
 use super::ownership::{Disowned, Owners};
-use super::releases::deleted::DeletedRelease;
-use super::releases::pins::Pins;
-use super::releases::{HistoryEntry, Releases};
-use super::service::Host;
-use super::service::balancers::frozen::Balancing;
+use crate::State;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 /// How a machine is encoded: its fields with the mark `old_form` have their tags here.
 #[stored(fields = 1)]
@@ -53,30 +47,12 @@ tables! {
         loads: Table<Name, Vec<Option<Load>>> = Table::new(prefix::LOADS),
         /// The last results of the expressions of each cluster and its policy.
         readings: Table<Name, PolicyReadings> = Table::new(prefix::POLICY_READINGS),
-        releases: Table<Name, Releases> = Table::new(prefix::RELEASES),
-        /// Past releases, by cluster and release number.
-        release_history: Table<(Name, u64), HistoryEntry> = Table::sized(prefix::RELEASE_HISTORY, 256),
-        /// The record of each balancer, by cluster and a hash of the balancer's id.
-        balancers: Table<(Name, u64), BalancerRecord> = Table::new(prefix::BALANCERS),
-        /// What earlier rscaler releases have sent to all balancers of a cluster. The first plan replaces it with rows in `balancers`.
-        balancing: Table<Name, Balancing> = Table::new(prefix::BALANCING),
         /// For each machine profile, the last tokens that no machine should have any more, with the names of their nodes.
         retired_tokens: Table<Name, VecDeque<(String, Name)>> = Table::new(prefix::RETIRED_TOKENS),
-        /// The service state of each host. A host whose state is the default has no row.
-        hosts: Table<Name, Host> = Table::new(prefix::HOSTS),
-        cordons: Table<Name, Cordon> = Table::new(prefix::CORDONS),
-        /// By EC2 profile.
-        withdrawals: Table<Name, Withdrawals> = Table::new(prefix::WITHDRAWALS),
-        /// The hosts whose alerts are suppressed because of a job, and until when.
-        quiet: Table<Name, Timestamp> = Table::new(prefix::QUIET_HOSTS),
-        /// By the run of a release that is open or remembered.
-        pins: Table<RunId, Pins> = Table::new(prefix::PINS),
         /// For each machine profile, the SSH keys of the hosts of its pool.
         pool_keys: Table<Name, BTreeMap<String, RecordedKeys>> = Table::new(prefix::POOL_KEYS),
         /// For each cluster, the names and addresses of the last hosts that were deleted together with their machines.
         removed: Table<Name, VecDeque<(Name, String)>> = Table::new(prefix::REMOVED_MACHINES),
-        /// Releases that an undo may bring back, by their runs.
-        deleted_releases: Table<RunId, DeletedRelease> = Table::sized(prefix::DELETED_RELEASES, 256),
         /// The machines of the control plane from which this one was restored, by the names of their nodes.
         disowned: Table<Name, Disowned> = Table::new(prefix::DISOWNED_MACHINES),
         owners: Table<(), Owners> = Table::new(prefix::MACHINE_OWNERS),
@@ -131,49 +107,40 @@ impl Tables {
         &self.removals
     }
 
-    pub(super) fn application(&self, node: &Name) -> Application {
-        let of_machine = self.machines.get(node).map(|row| row.machine.application);
-        of_machine.unwrap_or_else(|| self.host(node).application)
+    pub(crate) fn forget_cluster(&mut self, cluster: &Name) {
+        self.failed_subnets.remove(cluster);
+        self.removed.remove(cluster);
     }
 
-    pub(super) fn host(&self, node: &Name) -> &Host {
-        static UNKNOWN: LazyLock<Host> = LazyLock::new(Host::default);
-        self.hosts.get(node).map_or(&UNKNOWN, |row| row)
+    pub(crate) fn forget_readings(&mut self, cluster: &Name) {
+        self.readings.remove(cluster);
     }
 
-    /// Changes the row of a host. Below [`rscaler_model::level::ROTATION`], `change` must leave the row as it is.
-    pub(super) fn change_host(&mut self, node: &Name, change: impl FnOnce(&mut Host)) {
-        let mut host = self.host(node).clone();
-        change(&mut host);
-        if host == Host::default() {
-            self.hosts.remove(node);
-        } else if host != *self.host(node) {
-            self.hosts.insert(node.clone(), host);
-        }
+    pub(crate) fn forget_profile(&mut self, profile: &Name) {
+        self.retired_tokens.remove(profile);
+    }
+}
+
+impl State {
+    /// The state of a host's application. It is stored in the row of the host's machine or, if there is none, in the host's row.
+    pub(crate) fn application(&self, node: &Name) -> Application {
+        let of_machine = self.scaling.machines.get(node).map(|row| row.machine.application);
+        of_machine.unwrap_or_else(|| self.balancing.host(node).application)
     }
 
     /// Changes the application state of a host. Call it only at [`rscaler_model::level::SCALING`] or above.
-    pub(super) fn change_application(&mut self, node: &Name, change: impl FnOnce(&mut Application)) {
+    pub(crate) fn change_application(&mut self, node: &Name, change: impl FnOnce(&mut Application)) {
         let mut application = self.application(node);
         change(&mut application);
         if application == self.application(node) {
             return;
         }
-        match self.machines.get_mut(node) {
+        match self.scaling.machines.get_mut(node) {
             Some(row) => {
-                (row.application, Arc::make_mut(&mut row.machine).application) = (application, application)
+                row.application = application;
+                Arc::make_mut(&mut row.machine).application = application;
             }
-            None => self.change_host(node, |host| host.application = application),
+            None => self.balancing.change_host(node, |host| host.application = application),
         }
-    }
-
-    pub(crate) fn forget_cluster(&mut self, cluster: &Name) {
-        self.failed_subnets.remove(cluster);
-        self.releases.remove(cluster);
-        self.removed.remove(cluster);
-    }
-
-    pub(crate) fn forget_profile(&mut self, profile: &Name) {
-        self.retired_tokens.remove(profile);
     }
 }

@@ -1,35 +1,23 @@
 //! The rules for clusters that depend on the feature level. [`super::frozen`] has their earlier versions.
 
-use std::collections::BTreeSet;
-
-use super::gates::Gate;
 use super::readings::Values;
-use super::service::{Host, verdict};
 use super::{machines, scaling_history, schedules, shrinking};
-use crate::{Absence, Notice, State};
+use crate::balancing::host::Host;
+use crate::balancing::verdict;
+use crate::runs::held_steps::Gate;
+use crate::{Notice, State};
 use rscaler_command::PolicyReadings;
 use rscaler_decide::scale::Situation;
 use rscaler_model::{Choose, Load, Machine, Name, Object, Run, Scaling, ScalingPolicy, Timestamp};
 
 crate::versioned_rules! {
     fn is_planned(state: &State, cluster: &Name) -> bool = needs_planner;
-    // Whether a host's attachment is what AWS reports, and not only the result of a call.
-    fn reads_targets(state: &State) -> bool = |_| true;
     fn scale(state: &mut State, cluster: &Name) -> bool = State::follow_policy;
     // The planner begins the runs.
     fn meet(state: &mut State, cluster: &Name, policy: &ScalingPolicy) -> bool = |_, _, _| false;
-    fn send_members(state: &mut State, cluster: &Name) = |_, _| {};
-    fn balancers_edited(state: &mut State, cluster: &Name) = super::service::balancers::entries_edited;
     fn judge_health(state: &mut State, readings: &PolicyReadings, results: &Values) = wake_planner;
     fn keep_machines(state: &mut State, cluster: &Name, hosts: &[Name]) = unmark;
-    fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> = verdict::absences;
-    fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name> = verdict::members;
-    fn has_other_members(state: &State, cluster: &Name, host: &Name) -> bool = verdict::has_other_members;
     fn planner_record(state: &State, row: &Host) -> Option<Vec<u8>> = |_, row| Some(row.record.clone());
-    fn stop_keeping(state: &mut State, host: &Name) = verdict::stop_keeping;
-    fn needs_sign(state: &State, host: &Name) -> bool = verdict::needs_sign;
-    fn is_capacity(state: &State, host: &Name) -> bool = verdict::is_capacity;
-    fn has_fault(state: &State, host: &Name) -> bool = verdict::has_fault;
     fn is_proven(state: &State, cluster: &Name, host: &Name) -> bool = verdict::is_proven;
     fn choose_leaving(state: &State, cluster: &Name, choose: Option<&Choose>, without: &[Name])
         -> Option<Name> = shrinking::choose;
@@ -52,7 +40,7 @@ crate::versioned_rules! {
 fn needs_planner(state: &State, cluster: &Name) -> bool {
     state.policy_of(cluster).is_some()
         || state.has_own_service(cluster)
-        || super::releases::observe::needs_planner(state, cluster)
+        || crate::releases::observe::needs_planner(state, cluster)
         || state.machines_of(cluster).next().is_some()
 }
 

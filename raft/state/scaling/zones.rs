@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::State;
 use crate::history::NewFact;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use rscaler_model::{
     Actor, Elapsed, FactDetail, FactType, Machine, MachineChoice, MachineFacts, MachineStage, Name,
     OrderMiss, Supply,

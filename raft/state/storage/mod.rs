@@ -5,5 +5,4 @@ pub(super) mod keys;
 pub(super) mod prefix;
 pub(super) mod sizes;
 pub(super) mod table;
-pub(super) mod topic;
 pub(super) mod views;

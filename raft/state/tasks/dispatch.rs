@@ -11,9 +11,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::needs::able;
 use super::queue::{Line, TASKS_PER_NODE_MAX};
-use crate::messages::{deliveries, receivers};
+use super::retry_pauses::total_pause;
+use crate::peers::capabilities::able;
 use crate::{Notice, Preview, State};
 use rscaler_command::Effect;
 use rscaler_decide::place;
@@ -90,7 +90,7 @@ impl State {
                 .collect();
             let Some(id) = self.tasks.queue.next(&full) else { break };
             let Some((line, needs)) = self.line_of(id) else { break };
-            if crate::messages::versioned::holds_attempt(self, id) {
+            if self.holds_attempt(id) {
                 self.unqueue(id);
                 self.tasks.delay(id, now + DOUBT_PAUSE);
                 self.enqueue(id, now + DOUBT_PAUSE);
@@ -105,7 +105,7 @@ impl State {
                 continue;
             }
             let home = line.node.as_ref().and_then(|node| self.peers.assignments().get(node)).map(|a| a.peer);
-            let home = receivers::preferred_peer(self, id, &able).or(home);
+            let home = self.preferred_sender(id, &able).or(home);
             let Some(peer) = place::choose(&able, home) else { break };
             let Some(taker) = takers.iter_mut().find(|taker| taker.candidate.peer == peer) else { break };
             taker.candidate.tasks += 1;
@@ -241,7 +241,7 @@ impl State {
         let backoff = self.action_of(id).map(|action| action.retry.backoff).unwrap_or_default();
         if let Some(task) = self.tasks.by_id.get_mut(&id) {
             task.not_before = now;
-            if self.globals.clock.wall.since(task.created) < deliveries::total_pause(task.tries, backoff) {
+            if self.globals.clock.wall.since(task.created) < total_pause(task.tries, backoff) {
                 task.tries -= 1;
             }
         }

@@ -10,7 +10,7 @@ use rscaler_model::frozen::task_text;
 use rscaler_model::{Name, Task, TaskCheckpoint, TaskFailure, TaskId, TaskState, level, stored};
 use serde::{Deserialize, Serialize};
 
-use super::shorten;
+use crate::text::shorten;
 use crate::{Notice, State};
 
 /// The row that is stored beside a task, and deleted with it.
@@ -162,4 +162,9 @@ impl State {
             self.tasks.facts.insert(id, facts);
         }
     }
+}
+
+/// Whether a task is a `verify` that has failed as it would have before its rollback. It then counts like an optional step.
+pub(crate) fn was_false_before(state: &State, task: &Task) -> bool {
+    failure(state, task).as_deref() == Some(&TaskFailure::FalseBefore)
 }

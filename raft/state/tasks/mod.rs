@@ -9,6 +9,7 @@ pub(super) mod followers;
 mod frozen;
 pub(super) mod needs;
 pub(super) mod queue;
+pub(super) mod retry_pauses;
 mod tables;
 pub(super) mod task_files;
 mod versioned;
@@ -25,8 +26,11 @@ use std::time::Duration;
 
 pub(super) use tables::Tables;
 
+use self::retry_pauses::pause_after;
 use super::{Notice, State};
 use crate::history::NewFact;
+use crate::peers::sessions::Loss;
+use crate::text::shorten;
 use rscaler_command::{Ending, EndingResult, Outcome, Progress, Rejection, Reply, TaskReport};
 use rscaler_model::{
     Action, Actor, Attempt, Elapsed, FactType, OnExecutorLoss, Origin, OutputChunk, OutputTotals, Question,
@@ -49,15 +53,6 @@ const CHUNKS_KEPT_MAX: u64 = 8_192;
 /// many.
 const REASON_BYTES_MAX: usize = 1024;
 const EARLIER_REASON_BYTES_MAX: usize = 128;
-
-/// What follows if an attempt that has begun is lost, and the action does not allow running it again.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Loss {
-    /// The task is lost.
-    Final,
-    /// If the action's work continues without the peer, a new attempt is made to find out its result.
-    Resumable,
-}
 
 impl State {
     /// Takes a task from its executor, which then has room for another one. Returns the task as it was.
@@ -228,8 +223,7 @@ impl State {
             }
             TaskState::Failed | TaskState::TimedOut if is_delivery => {
                 let result = ending.map(|ending| ending.result);
-                super::messages::deliveries::pause_after(task, &action.retry, state, result, now.wall)
-                    .map(|pause| now.elapsed + pause)
+                pause_after(task, &action.retry, state, result, now.wall).map(|pause| now.elapsed + pause)
             }
             TaskState::Failed | TaskState::TimedOut => {
                 task.tries += 1;
@@ -521,15 +515,6 @@ fn pause(history: &[Attempt]) -> Duration {
         0 => Duration::ZERO,
         again => backoff::pause(again, UNBEGUN_PAUSE, UNBEGUN_PAUSE_MAX),
     }
-}
-
-/// The first `bytes` bytes of `text`, or a few less so that no character is cut.
-pub(super) fn shorten(text: &str, bytes: usize) -> String {
-    let mut end = bytes.min(text.len());
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    text[..end].to_string()
 }
 
 fn cancel_queued(state: &mut State, id: TaskId) {

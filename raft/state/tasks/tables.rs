@@ -7,9 +7,9 @@ use rscaler_model::{Elapsed, OutputChunk, PeerId, RunId, RunOwner, Task, TaskFil
 use super::facts::TaskFacts;
 use super::queue::TaskQueue;
 use crate::history::retention::FairRetention;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{firing, versioned};
-use crate::{State, holds};
+use crate::State;
 use rscaler_model::{ALERT_NAME, Alert, Kind, Name, Phase, SeriesId, SeriesKey, Subject, Trigger};
 
 /// An alert that is pending or fires.
@@ -147,11 +147,5 @@ impl State {
     pub(crate) fn series_of_subject(&self, name: &Name, subject: &Subject) -> Option<SeriesKey> {
         let evidence = self.triggers.watching.watches.get(name)?.present_evidence(subject);
         evidence.into_iter().next().map(|sample| sample.series)
-    }
-
-    /// For each of these alerts of a trigger, the maintenance window that holds back its messages.
-    pub fn mutes_of<'a>(&self, trigger: &Name, alerts: impl Iterator<Item = &'a Alert>) -> Vec<Option<Name>> {
-        let reports = holds::of_messages(self, trigger, alerts);
-        reports.into_iter().map(|report| Some(holds::window_name(&report?.hold))).collect()
     }
 }

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::versioned;
+use super::window_names::window_name;
 use super::windows::{OpenWindows, WindowTarget};
-use crate::holds::window_name;
 use crate::limits::DUE_RUNS_BYTES;
 use crate::{Notice, State};
 use rscaler_command::{Rejection, RejectionKind};

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Around, versioned};
 use crate::limits::ALERTS_BYTES;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use crate::{Notice, State};
 use rscaler_command::{Evaluation, Outcome, Reply, RuleHealth};
 use rscaler_decide::hold;

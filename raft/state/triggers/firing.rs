@@ -1,14 +1,11 @@
 //! The summary of a firing: the values that were compared, and their thresholds.
 
 use crate::State;
-use crate::tasks::shorten;
+use crate::text::{DETAIL_BYTES_MAX, shorten};
 use rscaler_model::{
     Aggregate, Condition, Conditions, Detail, Evidence, Matching, Name, RunId, Timestamp, cluster_of_place,
     rounded,
 };
-
-/// The longest text of a [`Detail`].
-pub(crate) const DETAIL_BYTES_MAX: usize = 500;
 
 /// What a notification says about a firing.
 pub(crate) fn detail(

@@ -1,6 +1,7 @@
 //! What a missing sample means. Only a complete reading that lacks a series shows that it is gone.
 
 use crate::State;
+use crate::samples::is_plugin;
 use rscaler_decide::hold;
 use rscaler_model::{CounterSource, Name, SeriesId, Subject, Timestamp};
 use rscaler_series::labelled::write_set;
@@ -120,7 +121,7 @@ pub(super) fn unmeasured_since(state: &State, name: &Name, subject: &Subject) ->
 pub(super) fn words_of_plugins(state: &State, name: &Name, node: Option<&Name>) -> String {
     let read = state.trigger(name).map(|trigger| trigger.when()).unwrap_or_default();
     // Return early if no condition reads a plugin. This runs for each alert, and a host in trouble may have dozens of failing checks.
-    if !read.iter().any(|condition| crate::causes::is_plugin(state, &condition.counter)) {
+    if !read.iter().any(|condition| is_plugin(state, &condition.counter)) {
         return String::new();
     }
     let checks = node.into_iter().flat_map(|node| state.troubled_checks_after(Some(node), None));

@@ -12,16 +12,17 @@ pub(super) mod cooldowns;
 pub(super) mod criteria;
 pub(super) mod due;
 pub(super) mod evaluations;
-mod evidence;
 pub(super) mod firing;
 pub(super) mod forget;
 pub(super) mod frozen;
 pub(crate) mod listing;
+mod missing_samples;
 mod rate_limits;
 mod tables;
 pub(super) mod trigger_keys;
 mod versioned;
 pub(super) mod watches;
+pub(super) mod window_names;
 pub(super) mod windows;
 
 #[cfg(test)]
@@ -42,10 +43,10 @@ use std::time::Duration;
 
 pub(super) use tables::Tables;
 
+use self::window_names::{hold_named, window_name};
 use super::{Notice, State};
 use crate::history::NewFact;
-use crate::holds::{hold_named, window_name};
-use crate::tasks::shorten;
+use crate::text::{DETAIL_BYTES_MAX, shorten};
 use due::DueRun;
 use forget::{ALL_CONDITIONS, AlarmsLeft};
 use rscaler_command::RejectionKind;
@@ -462,10 +463,9 @@ impl State {
         let alert = versioned::alert_of_due(self, &due);
         let why = match &conditions {
             Some(trigger) => versioned::why_fired(self, trigger, &due),
-            None => alert
-                .as_ref()
-                .map(|alert| shorten(&alert.summary(), firing::DETAIL_BYTES_MAX))
-                .unwrap_or_default(),
+            None => {
+                alert.as_ref().map(|alert| shorten(&alert.summary(), DETAIL_BYTES_MAX)).unwrap_or_default()
+            }
         };
         let cluster = alert.as_ref().and_then(|alert| alert.cluster.as_ref());
         let fact = fact.cluster(cluster).with_text(FactDetail::Summary, &why);

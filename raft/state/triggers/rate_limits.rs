@@ -4,7 +4,7 @@
 use super::due::DueRun;
 use super::versioned;
 use crate::State;
-use crate::clock::in_words;
+use crate::text::in_words;
 use rscaler_command::Rejection;
 use rscaler_model::{GiveUp, Name, Run, RunOwner};
 

@@ -12,9 +12,9 @@ use super::due::DueRun;
 use super::evaluations::RuleProgress;
 use super::forget::Forgetting;
 use super::watches::NextPart;
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::built_in::TRIGGERS;
 use super::due::{self, DueRun};
 use super::windows::{self, OpenWindows, WindowTarget};
-use super::{criteria, evidence, firing, watches};
+use super::{criteria, firing, missing_samples, watches};
 use crate::{State, incidents};
 use rscaler_model::holds::TriggerHold;
 use rscaler_model::{
@@ -32,11 +32,11 @@ crate::versioned_rules! {
     fn repair_at_work(state: &State, name: &Name, node: Option<&Name>) -> Option<RunId>
         = incidents::repair_at_work;
     fn unmeasured_since(state: &State, name: &Name, subject: &Subject) -> Option<Timestamp>
-        = evidence::unmeasured_since;
+        = missing_samples::unmeasured_since;
     fn paused_since(state: &State, alert: &Alert, interval: Duration) -> Option<Timestamp>
         = |_, alert, interval| rscaler_decide::hold::paused_since(alert, interval);
     fn words_of_plugins(state: &State, name: &Name, node: Option<&Name>) -> String
-        = evidence::words_of_plugins;
+        = missing_samples::words_of_plugins;
     fn abandoned_series(state: &State, trigger: &Name, node: &Name) -> Vec<SeriesId>
         = watches::abandoned_series;
     fn answers_for_all(state: &State, counter: &Name) -> bool = watches::answers_for_all;

@@ -23,7 +23,7 @@ pub fn window_name(hold: &TriggerHold) -> Name {
 }
 
 /// Decodes a [`window_name`] as if no real window had a placeholder name.
-pub(super) fn by_name_alone(name: &Name) -> TriggerHold {
+pub(crate) fn by_name_alone(name: &Name) -> TriggerHold {
     match name.as_str() {
         CORDON => TriggerHold::Cordon,
         DRAIN => TriggerHold::Drain,

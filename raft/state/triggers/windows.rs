@@ -4,7 +4,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use super::versioned;
-use crate::holds::window_name;
+use super::window_names::window_name;
 use crate::{Notice, State};
 use rscaler_command::{Outcome, Reply};
 use rscaler_model::holds::TriggerHold;

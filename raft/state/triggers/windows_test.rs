@@ -1,6 +1,6 @@
 //! Windows that hold back only messages, or only steps.
 #![allow(clippy::unwrap_used)]
-use crate::scaling::service::service_test::cordon;
+use crate::balancing::service_test::cordon;
 use crate::testing::*;
 use rscaler_command::{Change, Command, EndingResult, Expect};
 use rscaler_model::holds::{HoldReport, TriggerHold};

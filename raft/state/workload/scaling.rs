@@ -187,7 +187,7 @@ impl Workload<'_> {
         let version = crate::clusters::observe(&self.driver.state, &cluster).balancers.version;
         let operation = Operation::Balancers(BalancerChanges { cluster: cluster.clone(), version, changes });
         self.plan_cluster("a plan tells the balancers", PlannedChange { premises: Vec::new(), operation });
-        let records = crate::scaling::service::balancers::records(&self.driver.state, &cluster);
+        let records = crate::balancing::balancers::records(&self.driver.state, &cluster);
         let runs: Vec<RunId> = records.filter_map(|record| record.run).collect();
         assert_eq!(runs.len(), 2);
         self.configure(

@@ -8,8 +8,8 @@ use rscaler_model::*;
 use rscaler_series::labelled::{write_set, write_target};
 use rscaler_series::{At, KeyRef};
 
+use crate::balancing::service_test::{cordon, log_in};
 use crate::scaling::application_test::put_command;
-use crate::scaling::service::service_test::{cordon, log_in};
 use crate::testing::*;
 
 const NOTHING: [&str; 0] = [];

@@ -21,7 +21,7 @@ use rscaler_model::{MachineStage, Name, Run, ScalingFailure};
 
 pub(crate) use self::observe::{is_reported_down, observe};
 pub(crate) use self::runs::{apply, run_ended};
-use crate::scaling::versioned;
+use super::versioned;
 use crate::{Notice, State};
 
 /// Returns the record of each balancer of a cluster, which includes the last list that was sent to it.
@@ -30,7 +30,7 @@ pub fn records<'a>(
     cluster: &Name,
 ) -> impl Iterator<Item = &'a Arc<BalancerRecord>> + use<'a> {
     let keys = (cluster.clone(), 0)..=(cluster.clone(), u64::MAX);
-    state.scaling.balancers.range(keys).map(|(_, record)| record)
+    state.balancing.balancers.range(keys).map(|(_, record)| record)
 }
 
 /// The fields of a balancer's record that the queries below read. After an upgrade, one row represents all balancers until the planner
@@ -42,7 +42,7 @@ struct Listing<'a> {
 }
 
 fn listings<'a>(state: &'a State, cluster: &Name) -> impl Iterator<Item = Listing<'a>> + use<'a> {
-    let joint = state.scaling.balancing.get(cluster).map(|row| Listing {
+    let joint = state.balancing.old_sendings.get(cluster).map(|row| Listing {
         confirmed: row.confirmed.as_ref(),
         listed: &row.listed,
         failure: row.failure.as_ref(),
@@ -121,7 +121,7 @@ impl State {
         if let Some(record) = runs::record_of(self, run) {
             return Some(lines(&record.sent));
         }
-        let joint = self.scaling.balancing.get(cluster).filter(|row| row.run == Some(run.id));
+        let joint = self.balancing.old_sendings.get(cluster).filter(|row| row.run == Some(run.id));
         if let Some(sent) = joint.and_then(|row| row.sent.as_ref()) {
             return Some(lines(&sent.members));
         }
@@ -142,12 +142,12 @@ fn key(cluster: &Name, id: &BalancerId) -> (Name, u64) {
 }
 
 fn store(state: &mut State, cluster: &Name, record: BalancerRecord) {
-    let before = state.scaling.balancers.insert(key(cluster, &record.id), record);
+    let before = state.balancing.balancers.insert(key(cluster, &record.id), record);
     record_replaced(state, cluster, before);
 }
 
 fn forget(state: &mut State, cluster: &Name, id: &BalancerId) {
-    let before = state.scaling.balancers.remove(&key(cluster, id));
+    let before = state.balancing.balancers.remove(&key(cluster, id));
     record_replaced(state, cluster, before);
 }
 
@@ -158,7 +158,7 @@ fn record_replaced(state: &mut State, cluster: &Name, before: Option<Arc<Balance
     for node in before.iter().flat_map(|record| record.listed.iter().chain(record.draining.keys())) {
         let is_leaving = state.machine(node).is_some_and(|machine| machine.stage == MachineStage::Leaving);
         if is_leaving && !state.is_listed(cluster, node) {
-            state.scaling.change_host(node, |host| host.leaving.unlisted_at = Some(now));
+            state.balancing.change_host(node, |host| host.leaving.unlisted_at = Some(now));
         }
     }
     state.notify(Notice::Scaling(cluster.clone()));
@@ -185,14 +185,14 @@ pub(crate) fn add_new_names(state: &mut State, renamed: &BTreeMap<Name, Name>) {
 
 /// Called when the `balancers` of a cluster were edited. The planner sees that by itself once it has taken over.
 pub(crate) fn entries_edited(state: &mut State, cluster: &Name) {
-    if let Some(joint) = state.scaling.balancing.get_mut(cluster) {
+    if let Some(joint) = state.balancing.old_sendings.get_mut(cluster) {
         joint.sent = None;
     }
 }
 
 /// Deletes the balancer records of a cluster. Called when the cluster has no balancers.
 pub(crate) fn delete_records(state: &mut State, cluster: &Name) {
-    state.scaling.balancing.remove(cluster);
+    state.balancing.old_sendings.remove(cluster);
     for record in records(state, cluster).cloned().collect::<Vec<_>>() {
         forget(state, cluster, &record.id);
     }
@@ -207,7 +207,7 @@ pub(crate) fn forget_lists(state: &mut State, cluster: &Name) {
         record.listed.extend(nodes.iter().cloned());
         store(state, cluster, record);
     }
-    if let Some(joint) = state.scaling.balancing.get_mut(cluster) {
+    if let Some(joint) = state.balancing.old_sendings.get_mut(cluster) {
         joint.sent = None;
         joint.listed.extend(nodes);
     }

@@ -15,8 +15,8 @@ use rscaler_series::labelled::PLACE;
 
 use super::{frozen, records};
 use crate::State;
-use crate::runs::plans::Planned;
-use crate::scaling::service::inheritance;
+use crate::balancing::verdict::has_orders;
+use crate::planned_step::Planned;
 
 /// The series in which a pack reports a balancer's groups of servers.
 struct ServerMetrics {
@@ -80,12 +80,9 @@ pub(crate) fn observe(state: &State, cluster: &Name, members: Members) -> Balanc
 fn inventory(state: &State, cluster: &Name) -> Option<Inventory> {
     state.spec(Kind::Cluster, cluster)?.get::<Cluster>()?.inventory.as_ref()?;
     let report = state.follow_report(cluster);
-    let unidentified = crate::identity::hosts_to_probe(state).filter(|host| {
+    let unidentified = state.hosts_expecting_key().filter(|host| {
         let is_in_cluster = state.node(host).is_some_and(|node| node.cluster == *cluster);
-        is_in_cluster
-            && crate::identity::expects_key_soon(state, host)
-            && !state.is_in_service(host)
-            && !inheritance::has_orders(state, host)
+        is_in_cluster && !state.is_in_service(host) && !has_orders(state, host)
     });
     Some(Inventory {
         was_read: report.is_some(),
@@ -117,7 +114,7 @@ fn has_only_unproven_names(state: &State, cluster: &Name, members: &Members) -> 
         && outdated.all(|record| {
             let mut renamed =
                 members.iter().filter(|(host, address)| record.sent.get(*host) != Some(address));
-            renamed.all(|(host, _)| crate::identity::is_being_identified(state, host))
+            renamed.all(|(host, _)| state.is_being_identified(host))
                 && sorted_addresses(&record.sent) == sorted_addresses(members)
         })
 }

@@ -21,7 +21,7 @@ pub(crate) fn apply(state: &mut State, planned: &BalancerChanges) {
     let members = state.addresses_of(cluster);
     let mut inherited = None;
     for (id, change) in &planned.changes {
-        let mut record = match state.scaling.balancers.get(&key(cluster, id)) {
+        let mut record = match state.balancing.balancers.get(&key(cluster, id)) {
             Some(record) => BalancerRecord::clone(record),
             None => {
                 let inherited = inherited.get_or_insert_with(|| inherited_record(state, cluster));
@@ -47,7 +47,7 @@ pub(crate) fn apply(state: &mut State, planned: &BalancerChanges) {
             BalancerChange::Forget => forget(state, cluster, id),
         }
     }
-    state.scaling.balancing.remove(cluster);
+    state.balancing.old_sendings.remove(cluster);
 }
 
 /// Builds the first record of a new balancer. It starts with all hosts that the other balancers may list, because it may be a known
@@ -61,7 +61,7 @@ fn inherited_record(state: &State, cluster: &Name) -> BalancerRecord {
         }
     }
     record.listed.extend(records(state, cluster).flat_map(|other| other.draining.keys().cloned()));
-    if let Some(joint) = state.scaling.balancing.get(cluster) {
+    if let Some(joint) = state.balancing.old_sendings.get(cluster) {
         record.sent = joint.sent.as_ref().map(|sent| sent.members.clone()).unwrap_or_default();
         record.failure = joint.failure.clone().map(|last| repeated(state, None, last));
     }

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use rscaler_model::Name;
 use rscaler_model::health::{CheckResult, HealthGate};
 
-use crate::scaling::service::balancers;
-use crate::scaling::service::verdict::{self, has_failing_reading};
+use crate::balancing::verdict::has_failing_reading;
+use crate::balancing::{balancers, verdict};
 use crate::{Absence, State};
 
 pub(super) fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> {
-    let row = state.scaling.host(host);
+    let row = state.balancing.host(host);
     let mut all = verdict::absences(state, host);
     // Like any machine, one that is not reclaimed yet must answer before it returns from a cordon.
     if all.is_empty()
@@ -39,7 +39,7 @@ pub(super) fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name
     let mut tiers = Vec::new();
     for host in hosts {
         // A job that repairs stranded hosts must not send requests to those that it has not reached.
-        if !has_batch || state.scaling.host(host).stranding.is_none() {
+        if !has_batch || state.balancing.host(host).stranding.is_none() {
             tiers.extend(tier(state, host).map(|tier| (host, tier)));
         }
     }
@@ -54,7 +54,7 @@ fn seems_down(state: &State, host: &Name) -> bool {
     if !has_failing_reading(state, host) {
         return false;
     }
-    let row = state.scaling.host(host);
+    let row = state.balancing.host(host);
     // A machine that was found after a restore counts as proven, although it may never have passed the check.
     let has_failed_from_start = matches!(row.health_gate, Some((HealthGate::Unhealthy, _)))
         && row.notes.last_check == Some(CheckResult::Failed)
@@ -78,7 +78,7 @@ pub(super) fn has_other_members(state: &State, cluster: &Name, host: &Name) -> b
 }
 
 fn is_needed(state: &State, host: &Name) -> bool {
-    state.scaling.host(host).notes.is_needed
+    state.balancing.host(host).notes.is_needed
         && matches!(absences(state, host)[..], [Absence::Unhealthy | Absence::Unproven])
 }
 
@@ -87,7 +87,7 @@ fn tier(state: &State, host: &Name) -> Option<Tier> {
     for absence in absences(state, host) {
         let machine = state.machine(host);
         let has_served = machine.is_none_or(|it| it.application.is_proven)
-            || state.scaling.host(host).notes.left_at.is_some();
+            || state.balancing.host(host).notes.left_at.is_some();
         worst = worst.max(match absence {
             // A run may hold a host for a later step that removes it.
             Absence::Leaving if state.has_skipped(machine?.run?, host) => Tier::InService,

@@ -2,9 +2,9 @@
 
 use rscaler_model::{MachineFacts, Name, Settings};
 
+use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
-use crate::storage::topic::tables;
 
 tables! {
     stored {

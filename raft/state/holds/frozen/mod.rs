@@ -2,19 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::window_names::{by_name_alone, window_name};
 use crate::State;
-use rscaler_model::holds::{StepWait, TriggerHold};
+use crate::triggers::window_names::{by_name_alone, window_name};
+use rscaler_model::holds::StepWait;
 use rscaler_model::level::FACTS;
 use rscaler_model::{Name, stored};
 
 fn has_typed_holds(state: &State) -> bool {
     state.level_in_log() >= FACTS
-}
-
-/// Below [`FACTS`], a real window with the placeholder name of a cordon or a drain counts as that cordon or drain.
-pub(crate) fn hold_of_window(_: &State, name: &Name) -> TriggerHold {
-    by_name_alone(name)
 }
 
 /// The row of a run that waits. Once all peers know [`FACTS`], it is always written as `Typed`.

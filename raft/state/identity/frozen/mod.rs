@@ -6,9 +6,9 @@ use rscaler_model::{HostKeyPolicy, Name, level};
 
 use super::changes::{ArrivedHost, HostChanges, await_key, cluster_uid_of};
 use super::versioned::{Rules, TODAY};
-use super::{Departure, DepartureCause, Lookup};
+use super::{Departure, DepartureCause, Lookup, inheritance};
 use crate::State;
-use crate::scaling::service::inheritance;
+use crate::balancing::verdict::has_orders;
 
 pub(super) fn rules(level: u16) -> &'static Rules {
     match level {
@@ -19,9 +19,7 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 
 /// A person's rename needs no key check, a shared key confirms a host's name, and a name keeps its cordon under any key.
 const BEFORE_HOST_IDENTITY: Rules = Rules {
-    may_have_heir: |state, deleted, changes| {
-        !changes.arrived.is_empty() || inheritance::has_orders(state, &deleted.name)
-    },
+    may_have_heir: |state, deleted, changes| !changes.arrived.is_empty() || has_orders(state, &deleted.name),
     await_proof,
     pass_to_copy: |state, index, _, departure, copy| departure.give_orders(state, index, copy),
     may_be_former_machine,

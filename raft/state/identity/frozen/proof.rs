@@ -6,9 +6,9 @@ use rscaler_model::{Actor, FactType, HostPath, Name};
 
 use crate::history::NewFact;
 use crate::identity::changes::{await_key, cluster_uid_of};
-use crate::identity::{Departure, Lookup, mutes};
+use crate::identity::{Departure, Lookup, inheritance, mutes};
 use crate::messages::detached;
-use crate::scaling::service::inheritance;
+use crate::releases::installed::take_releases;
 use crate::{Notice, State};
 
 pub(super) fn identify(state: &mut State, index: u64, node: &Name, path: &HostPath, key: &str) {
@@ -72,7 +72,7 @@ fn disinherit(state: &mut State, number: u64, found: Option<u64>) -> Option<(Nam
     }
     mutes::take(state, &departure, &heir);
     inheritance::take_orders(state, &heir, &departure.stay);
-    inheritance::take_releases(state, &heir);
+    take_releases(state, &heir);
     if found.is_some() && state.host_keys(&heir) == departure.keys {
         state.forget_host_keys(&heir);
     }

@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use rscaler_command::built_in::BuiltIn;
-use rscaler_model::{Alert, CheckStatus, CounterSource, FailureKind, Name, Parse, ScrapeCounter, Timestamp};
+use rscaler_model::{Alert, CheckStatus, CounterSource, FailureKind, Name, ScrapeCounter, Timestamp};
 use rscaler_util::encodings::SshFailure;
 
 use super::components::{Failure, Role};
 use crate::State;
-use crate::objects::validate::JUMPS_MAX;
-use crate::samples::ssh_outages;
+use crate::incidents::server_of;
+use crate::limits::JUMPS_MAX;
+use crate::samples::{is_plugin, ssh_outages};
 
 /// The planner sees a failed reading within this time, also across a change of leader.
 const NOTICED_WITHIN: Duration = Duration::from_secs(90);
@@ -29,7 +30,7 @@ pub fn has_own_incident(state: &State, trigger: &Name, alert: &Alert) -> bool {
     }
     match role {
         Role::CheckFails => true,
-        Role::ServerDown | Role::OfServer if super::server_of(alert).is_some() => true,
+        Role::ServerDown | Role::OfServer if server_of(alert).is_some() => true,
         Role::Conditions => Name::new(alert.label("counter")).is_ok_and(|counter| is_plugin(state, &counter)),
         // The result of a recording rule has no signal, but may have the labels of its probe.
         _ => {
@@ -184,11 +185,6 @@ pub(super) fn failing_since(state: &State, node: &Name, counter: &Name) -> Optio
     let status = status(state, node, counter)?;
     let earlier_failures = status.failures_in_row.checked_sub(1)?;
     Some(status.last - state.counter(counter)?.interval.saturating_mul(earlier_failures))
-}
-
-pub(crate) fn is_plugin(state: &State, counter: &Name) -> bool {
-    let source = state.counter(counter).map(|spec| &spec.source);
-    matches!(source, Some(CounterSource::Ssh(script)) if script.parse == Parse::Nagios)
 }
 
 pub(super) fn probe<'a>(state: &'a State, counter: &Name) -> Option<&'a ScrapeCounter> {

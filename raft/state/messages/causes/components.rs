@@ -5,8 +5,9 @@ use rscaler_model::{Alert, CounterSource, FailureKind, Kind, Name, Signal, Via};
 
 use super::checks;
 use crate::State;
-use crate::incidents::Place;
+use crate::incidents::{Place, server_of};
 use crate::messages::versioned;
+use crate::samples::is_plugin;
 
 /// The trigger label that holds the name of the suggestion from which the trigger was created.
 const OFFERED: &str = "suggestion";
@@ -136,7 +137,7 @@ impl Failure {
     fn of_condition(state: &State, alert: &Alert) -> Option<Failure> {
         let counter = Name::new(alert.label("counter")).ok()?;
         if !alert.labels.contains_key("no_data") {
-            if !checks::is_plugin(state, &counter) {
+            if !is_plugin(state, &counter) {
                 return None;
             }
             checks::status(state, alert.node.as_ref()?, &counter)?.plugin_alert(state.counter(&counter)?)?;
@@ -272,12 +273,6 @@ fn target(alert: &Alert, failure: &Failure) -> Component {
 
 fn disk(alert: &Alert) -> Option<Component> {
     Some(Component::Disk(alert.node.clone()?, alert.labels.get("mountpoint")?.clone()))
-}
-
-/// The server of a pack that an alert is about.
-pub(crate) fn server_of(alert: &Alert) -> Option<&String> {
-    // For HAProxy, the label `server` names a member of a backend.
-    alert.labels.get("config").or(alert.labels.get("server"))
 }
 
 fn server(alert: &Alert, counter: &str) -> Option<Component> {

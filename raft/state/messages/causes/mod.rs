@@ -33,13 +33,11 @@ use rscaler_decide::watch::AlarmKey;
 use rscaler_model::{Alert, Elapsed, Name, Notify, Phase, Signal, Silence, WindowPart, stored};
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::checks::is_plugin;
 pub(super) use self::checks::{failing_path, stands_for_host, worked_at};
 pub use self::checks::{
     fails_with_host, has_own_incident, is_behind_cordoned_host, is_behind_failing_jump, site,
 };
 use self::components::Role;
-pub(crate) use self::components::server_of;
 use self::declared::DeclaredCauses;
 pub use self::reachability::Reachability;
 pub use self::reports::{CheckCauses, Explanation};

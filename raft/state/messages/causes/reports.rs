@@ -7,12 +7,13 @@ use std::time::Duration;
 use rscaler_command::built_in::BuiltIn;
 use rscaler_model::{ALERT_NAME, Alert, Incident, Name, Phase, Signal, Subject, Timestamp, Trigger};
 
-use super::components::{self, Component, Failure, Role, server_of};
+use super::components::{self, Component, Failure, Role};
 use super::{checks, declared};
 use crate::State;
-use crate::incidents::Place;
+use crate::incidents::{Place, server_of};
 use crate::messages::alerts::{self, AlertRow};
 use crate::messages::versioned;
+use crate::samples::is_plugin;
 
 /// The most alerts that are searched for causes, and the most that are kept for one component. Further ones inhibit nothing.
 const SEARCHED_MAX: usize = 30_000;
@@ -111,7 +112,7 @@ impl<'a> Reports<'a> {
     fn add_trigger(&mut self, trigger: &'a Name, role: Role, signal: Option<&Signal>) {
         let state = self.state;
         let Some(spec) = state.trigger(trigger) else { return };
-        let reads_plugin = spec.when().iter().any(|condition| checks::is_plugin(state, &condition.counter));
+        let reads_plugin = spec.when().iter().any(|condition| is_plugin(state, &condition.counter));
         for (subject, phase) in state.phases_of(trigger).take(SEARCHED_MAX - self.searched) {
             self.searched += 1;
             if role == Role::Conditions && !reads_plugin && !matches!(subject, Subject::Silence { .. }) {

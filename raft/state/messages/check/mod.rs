@@ -10,7 +10,7 @@
 
 #[cfg(test)]
 mod check_test;
-mod doubt;
+mod outdated;
 mod runs;
 mod sentence;
 
@@ -22,7 +22,7 @@ use rscaler_model::{
     TaskId, Timestamp, WindowPart, WindowScope, holds::TriggerHold,
 };
 
-pub(super) use self::doubt::is_in_doubt;
+pub(super) use self::outdated::is_in_doubt;
 use self::runs::HostOutages;
 pub(super) use self::runs::{Verdict, unreached_hosts};
 pub use self::sentence::why_not_notified;
@@ -221,4 +221,11 @@ pub fn is_muted_by_name(state: &State, alert: &Alert, now: Timestamp) -> bool {
             && selector.matches(&alert.labels)
             && !selector.matches(&unnamed)
     })
+}
+
+impl State {
+    /// Whether the next attempt of a task that sends a message has to wait. Called before the task is given to a peer.
+    pub(crate) fn holds_attempt(&self, task: TaskId) -> bool {
+        super::versioned::holds_attempt(self, task)
+    }
 }

@@ -2,10 +2,10 @@
 
 mod reassignment;
 
+use super::sessions::Loss;
 use super::versioned::{Rules, TODAY};
 use crate::State;
 use crate::history::NewFact;
-use crate::tasks::Loss;
 use rscaler_model::{Actor, FactType, PeerId, level};
 
 pub(super) fn rules(level: u16) -> &'static Rules {

@@ -3,7 +3,7 @@
 use rscaler_model::{Capabilities, Name, PeerId};
 
 use crate::State;
-use crate::tasks::needs::able;
+use crate::peers::capabilities::able;
 
 impl State {
     /// Lets another peer collect a node. Returns false if no other one can.

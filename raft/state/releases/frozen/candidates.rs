@@ -8,9 +8,10 @@ use rscaler_model::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::balancing::host::Backlog;
 use crate::history::NewFact;
 use crate::releases::Release;
-use crate::releases::versions::{Backlog, Got};
+use crate::releases::versions::Got;
 use crate::{Notice, State};
 
 /// A run that has failed. It counts once all nodes that it has missed are dead, cordoned or gone.
@@ -110,16 +111,16 @@ impl State {
     }
 
     fn change_candidate(&mut self, cluster: &Name, change: impl FnOnce(&mut Option<Candidate>)) {
-        let mut row = self.scaling.releases.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+        let mut row = self.releases.by_cluster.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
         change(&mut row.candidate);
-        self.scaling.releases.insert(cluster.clone(), row);
+        self.releases.by_cluster.insert(cluster.clone(), row);
     }
 
     /// A node has left its cluster, and another one may get its name.
     pub(super) fn forget_missed(&mut self, cluster: &Name, node: &Name) {
         if self
-            .scaling
             .releases
+            .by_cluster
             .get(cluster)
             .and_then(|row| row.candidate.as_ref())
             .is_some_and(|it| it.missed.contains_key(node))
@@ -129,14 +130,14 @@ impl State {
     }
 
     pub(super) fn count_candidates(&mut self) {
-        let clusters = self.scaling.releases.iter().filter(|(_, row)| row.candidate.is_some());
+        let clusters = self.releases.by_cluster.iter().filter(|(_, row)| row.candidate.is_some());
         for cluster in clusters.map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
             self.count_candidate(&cluster);
         }
     }
 
     fn count_candidate(&mut self, cluster: &Name) {
-        let Some(candidate) = self.scaling.releases.get(cluster).and_then(|row| row.candidate.as_ref())
+        let Some(candidate) = self.releases.by_cluster.get(cluster).and_then(|row| row.candidate.as_ref())
         else {
             return;
         };
@@ -144,7 +145,7 @@ impl State {
         let works_with_it = |node: &Name| {
             self.has_whole(node, &candidate.release)
                 && self.is_in_service(node)
-                && self.scaling.application(node).ailing.is_none()
+                && self.application(node).ailing.is_none()
         };
         if candidate.missed.iter().all(|(node, is_excused)| *is_excused || self.is_out(node))
             && self.nodes_of(cluster).any(works_with_it)
@@ -161,24 +162,22 @@ impl State {
         let number = self.add_release(cluster, release.clone());
         self.change_candidate(cluster, |it| _ = it.take_if(|it| it.release.job == release.job));
         for node in self.nodes_of(cluster).filter(|node| self.is_set_up(node)).cloned().collect::<Vec<_>>() {
-            let is_counted = self.machine(&node).is_some() || self.scaling.host(&node).backlog.is_some();
+            let is_counted = self.machine(&node).is_some() || self.balancing.host(&node).backlog.is_some();
             let is_chosen =
                 release.steps.iter().any(|it| it.when == When::Succeeded && self.chooser(&it.target)(&node));
             if !is_chosen {
-                self.scaling.change_host(&node, |host| _ = host.releases.remove(&release.job));
+                self.balancing.change_host(&node, |host| _ = host.releases.remove(&release.job));
             }
             if missed.contains_key(&node) {
                 if !is_counted {
-                    self.scaling.change_application(&node, |it| it.release = number - 1);
+                    self.change_application(&node, |it| it.release = number - 1);
                 }
-                self.change_service(&node, |tables| {
-                    tables.change_host(&node, |host| host.backlog = Some(Backlog::default()))
-                });
+                self.change_service_row(&node, |host| host.backlog = Some(Backlog::default()));
             } else if is_counted
                 && (!is_chosen || self.has_whole(&node, &release))
-                && self.scaling.application(&node).release >= newest_other
+                && self.application(&node).release >= newest_other
             {
-                self.scaling.change_application(&node, |it| it.release = number);
+                self.change_application(&node, |it| it.release = number);
             }
         }
     }
@@ -186,12 +185,13 @@ impl State {
     /// Makes a release the one that new machines get. Returns its number.
     fn add_release(&mut self, cluster: &Name, release: Release) -> u64 {
         let fact = NewFact::new(FactType::ReleaseAdded).cluster(cluster).job(&release.job).run(release.run);
-        let mut releases = self.scaling.releases.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+        let mut releases =
+            self.releases.by_cluster.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
         let number = releases.count + 1;
         releases.last.retain(|earlier| earlier.job != release.job);
         releases.count = number;
         releases.last.push(Release { number, ..release });
-        self.scaling.releases.insert(cluster.clone(), releases);
+        self.releases.by_cluster.insert(cluster.clone(), releases);
         self.record(Actor::System, fact);
         self.notify(Notice::Scaling(cluster.clone()));
         number
@@ -201,7 +201,7 @@ impl State {
         let began = self.first_task_on_members(run);
         let newest = self.releases_of(cluster).last().map_or(0, |release| release.number);
         let served = self.machines_of(cluster).filter(|(node, machine)| {
-            let application = self.scaling.application(node);
+            let application = self.application(node);
             let was_left_out =
                 [run, self.first_run(run)].iter().any(|run| run.left_out.iter().any(|it| it.node == **node));
             let was_target =
@@ -211,7 +211,7 @@ impl State {
         let served: Vec<Name> = served.map(|(node, _)| node.clone()).collect();
         let number = self.add_release(cluster, release);
         for node in served {
-            self.scaling.change_application(&node, |application| application.release = number);
+            self.change_application(&node, |application| application.release = number);
         }
     }
 
@@ -219,7 +219,7 @@ impl State {
     pub(super) fn forget_candidates(&mut self, job: &Name) {
         let is_of_job = |it: &Candidate| it.release.job == *job;
         let clusters =
-            self.scaling.releases.iter().filter(|(_, row)| row.candidate.as_ref().is_some_and(is_of_job));
+            self.releases.by_cluster.iter().filter(|(_, row)| row.candidate.as_ref().is_some_and(is_of_job));
         for cluster in clusters.map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
             self.change_candidate(&cluster, |it| *it = None);
         }

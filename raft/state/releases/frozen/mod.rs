@@ -6,6 +6,7 @@ mod candidates;
 use rscaler_model::{Kind, Name, Run, RunState, StepState, level};
 
 pub(crate) use self::candidates::Candidate;
+use super::reuse::automatic;
 use super::tolerance::{self, WITNESSES_MAX};
 use super::versioned::{Rules, TODAY};
 use super::{HistoryEntry, ReleaseStatus, catch_up, history};
@@ -20,6 +21,7 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 }
 
 /// A release records no files, a rollback counts when it ends, and no host catches up while a release is open.
+/// A rollback is as careful as a release, and a run that waits keeps its place.
 const BEFORE_RECORDS: Rules = Rules {
     end_run: super::results::record,
     before_step: |state, run, step| {
@@ -36,6 +38,15 @@ const BEFORE_RECORDS: Rules = Rules {
     },
     is_changing: |_, _, _| true,
     is_busy_with_release: |_, _, _| false,
+    waits_for_run: |_, _, _, is_ahead| is_ahead,
+    broken_by_rollback: |_, _| None,
+    stored_commit: |_, _, _| None,
+    stops_at: |_, _, _| true,
+    passes_over_failure: |_, _, _| false,
+    use_results: |_, _, _| (),
+    hosts_to_roll_back: |state, run, cluster, job| {
+        automatic::changed_hosts(state, run, cluster, job, |other| other == run.id)
+    },
     ..TODAY
 };
 
@@ -55,7 +66,7 @@ const BEFORE_PLANS: Rules = Rules {
     compare_keys: |_, _, _| (),
     after_restore: |state, founder_level| {
         // The marks need the new level, so an older peer must not join.
-        if founder_level >= level::PLANS && !state.scaling.releases.is_empty() {
+        if founder_level >= level::PLANS && !state.releases.by_cluster.is_empty() {
             state.remember_level(level::PLANS);
             (BEFORE_RECORDS.after_restore)(state, founder_level);
         }
@@ -90,8 +101,9 @@ pub(crate) fn upgrade(state: &mut State, before: u16) {
     if before >= level::PLANS || state.level_in_log() < level::PLANS {
         return;
     }
-    for cluster in Vec::from_iter(state.scaling.releases.iter().map(|(cluster, _)| cluster.clone())) {
-        if let Some(candidate) = state.scaling.releases.get_mut(&cluster).and_then(|row| row.candidate.take())
+    for cluster in Vec::from_iter(state.releases.by_cluster.iter().map(|(cluster, _)| cluster.clone())) {
+        if let Some(candidate) =
+            state.releases.by_cluster.get_mut(&cluster).and_then(|row| row.candidate.take())
         {
             let entry = HistoryEntry {
                 outcome: RunState::Failed,
@@ -101,12 +113,10 @@ pub(crate) fn upgrade(state: &mut State, before: u16) {
             history::add(state, &cluster, entry);
         }
         for node in Vec::from_iter(state.nodes_of(&cluster).filter(|it| !state.is_catching_up(it)).cloned()) {
-            if let Some(run) =
-                state.scaling.application(&node).catch_up.and_then(|(id, _)| state.run(id)).cloned()
-            {
+            if let Some(run) = state.application(&node).catch_up.and_then(|(id, _)| state.run(id)).cloned() {
                 catch_up::record(state, &run);
             }
-            state.scaling.change_application(&node, |it| it.catch_up = None);
+            state.change_application(&node, |it| it.catch_up = None);
         }
     }
 }

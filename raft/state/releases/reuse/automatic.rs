@@ -1,56 +1,52 @@
 //! Implements `rollback: previous`. The log entry that ends a failed release also creates its rollback, so no waiting release can run
 //! between them.
 
-use super::kind_of;
 use crate::State;
-use crate::releases::{self, Unconfirmed, catch_up};
-use crate::runs::versioned;
+use crate::balancing::host::Unconfirmed;
+use crate::release_source::kind_of;
+use crate::releases::{self, catch_up, versioned};
 use rscaler_command::{Rejection, StartJob};
 use rscaler_model::{
     Arguments, Cause, JobChoices, Name, NodeSelector, ReleaseSource, Run, RunId, RunState, RunStep,
     SourceKind,
 };
 
-/// Starts the automatic rollback of a failed release, or continues one. It is called after a run has ended and the releases on its
-/// hosts have been recorded.
-pub(in crate::runs) fn after_run(state: &mut State, id: RunId) {
-    let Some(run) = state.run(id).cloned() else { return };
-    let Some((cluster, job)) = state.cluster_released_by(&run).zip(run.job.as_ref()) else { return };
-    if let Some(source) = &job.choices.source
-        && let SourceKind::AutomaticRollback(_) = source.kind
-    {
-        return restore_later_releases(state, &run, source, &job.choices.hosts);
-    }
-    if run.state != RunState::Failed
-        || kind_of(&run) == Some(SourceKind::Rollback)
-        || !state.job(&job.name).is_some_and(|job| job.rolls_back)
-    {
-        return;
-    }
-    // Do not roll back a release that became the cluster's wanted release although its run failed, for example at a final notification.
-    if releases::wanted(state, cluster, &job.name).is_some_and(|wanted| wanted.run == id) {
-        return;
-    }
-    let hosts = versioned::hosts_to_roll_back(state, &run, cluster, &job.name);
-    let hosts =
-        NodeSelector { names: hosts.iter().map(Name::to_string).collect(), ..NodeSelector::default() };
-    if hosts.names.is_empty() {
-        return;
-    }
-    match start(state, &run, cluster, &job.name, hosts) {
-        Ok(rollback) => state.runs.change_run(id, |run| run.rollback_run = Some(rollback)),
-        Err(refused) => {
-            let failure = run.reason.as_deref().unwrap_or("it has failed");
-            let reason = format!("{failure}; it was not rolled back: {}", refused.message);
-            state.runs.change_run(id, |run| run.reason = Some(reason));
+impl State {
+    /// Starts the automatic rollback of a failed release, or continues one. It is called after a run has ended and the releases on its
+    /// hosts have been recorded.
+    pub(crate) fn roll_back_after_run(&mut self, id: RunId) {
+        let Some(run) = self.run(id).cloned() else { return };
+        let Some((cluster, job)) = self.cluster_released_by(&run).zip(run.job.as_ref()) else { return };
+        if let Some(source) = &job.choices.source
+            && let SourceKind::AutomaticRollback(_) = source.kind
+        {
+            return restore_later_releases(self, &run, source, &job.choices.hosts);
+        }
+        if run.state != RunState::Failed
+            || kind_of(&run) == Some(SourceKind::Rollback)
+            || !self.job(&job.name).is_some_and(|job| job.rolls_back)
+        {
+            return;
+        }
+        // Do not roll back a release that became the cluster's wanted release although its run failed, for example at a final notification.
+        if releases::wanted(self, cluster, &job.name).is_some_and(|wanted| wanted.run == id) {
+            return;
+        }
+        let hosts = versioned::hosts_to_roll_back(self, &run, cluster, &job.name);
+        let hosts =
+            NodeSelector { names: hosts.iter().map(Name::to_string).collect(), ..NodeSelector::default() };
+        if hosts.names.is_empty() {
+            return;
+        }
+        match start(self, &run, cluster, &job.name, hosts) {
+            Ok(rollback) => self.runs.change_run(id, |run| run.rollback_run = Some(rollback)),
+            Err(refused) => {
+                let failure = run.reason.as_deref().unwrap_or("it has failed");
+                let reason = format!("{failure}; it was not rolled back: {}", refused.message);
+                self.runs.change_run(id, |run| run.reason = Some(reason));
+            }
         }
     }
-}
-
-/// The failed release that a run undoes, if it is an automatic rollback.
-pub(crate) fn failed_release<'a>(state: &'a State, run: &Run) -> Option<&'a Run> {
-    let SourceKind::AutomaticRollback(failed) = kind_of(run)? else { return None };
-    state.run(failed).map(|run| &**run)
 }
 
 /// Continues an automatic rollback by reinstalling the next later release of another job, such as a hotfix, which the rollback may have
@@ -92,12 +88,7 @@ fn next_overwritten(state: &State, cluster: &Name, number: u64) -> Option<(Name,
 
 /// Returns the hosts to roll back: those that the failed release, or another attempt of it, has changed. Cordoned hosts are not
 /// returned; they are kept out of service until they have caught up.
-pub(in crate::runs) fn hosts_to_roll_back(
-    state: &mut State,
-    run: &Run,
-    cluster: &Name,
-    job: &Name,
-) -> Vec<Name> {
+pub(crate) fn hosts_to_roll_back(state: &mut State, run: &Run, cluster: &Name, job: &Name) -> Vec<Name> {
     let first = state.first_run(run).id;
     let wanted = releases::wanted(state, cluster, job).map(|release| (release.run, release.number));
     let is_same_change = |other: RunId| {
@@ -118,7 +109,7 @@ pub(in crate::runs) fn hosts_to_roll_back(
 }
 
 /// Returns the hosts that must be rolled back because a failed run has changed them. `is_failed` tells which runs count as failed.
-pub(in crate::runs) fn changed_hosts(
+pub(crate) fn changed_hosts(
     state: &State,
     run: &Run,
     cluster: &Name,

@@ -10,8 +10,8 @@ use rscaler_model::{
 
 use super::steps;
 use crate::State;
+use crate::planned_step::Planned;
 use crate::releases::{self, HistoryEntry, is_for_members};
-use crate::runs::plans::Planned;
 
 /// The most promotions and rollbacks that are followed back to the run which has made a release.
 const SOURCES_FOLLOWED_MAX: usize = 64;

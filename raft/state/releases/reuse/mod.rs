@@ -14,11 +14,12 @@ use std::sync::Arc;
 pub use self::edits::{JobEdit, edit_of_actions, edit_since};
 pub use self::previous::{may_overwrite, previous_release};
 pub(crate) use self::steps::statement_of;
-use super::placement;
+use super::versioned;
 use crate::State;
+use crate::planned_step::Planned;
+pub use crate::release_source::kind_of;
 use crate::releases::{self, HistoryEntry, ReleaseStatus};
-use crate::runs::plans::Planned;
-use crate::runs::versioned;
+use crate::runs::jobs::placement;
 use rscaler_command::{Rejection, StartJob};
 use rscaler_model::{
     Action, Argument, Arguments, Credential, Job, JobChoices, JobRun, Kind, Name, ObjectContent, Overlap,
@@ -96,90 +97,87 @@ pub fn needs(action: &Action, with: &Arguments) -> Vec<(Kind, Name)> {
     references.found.into_iter().map(|(object, _)| object).collect()
 }
 
-/// Why a run installs an earlier release. `None` for all other runs.
-pub fn kind_of(run: &Run) -> Option<SourceKind> {
-    Some(run.job.as_ref()?.choices.source.as_ref()?.kind)
-}
-
-/// Sorts the hosts of a rollback so that those that may have the bad version come first. Other runs keep the given order.
-pub(in crate::runs) fn most_urgent_first(state: &State, run: &Run, mut hosts: Vec<Name>) -> Vec<Name> {
-    if let Some(source) = run.job.as_ref().and_then(|job| job.choices.source.as_ref())
-        && source.kind == SourceKind::Rollback
-        && let Some(entry) = releases::entry(state, &source.cluster, source.number)
-    {
-        hosts.sort_by_cached_key(|host| {
-            state.has_whole(host, &entry.release)
-                && releases::unconfirmed(state, host, &entry.release.job).is_none()
-        });
+impl State {
+    /// Sorts the hosts of a rollback so that those that may have the bad version come first. Other runs keep the given order.
+    pub(crate) fn most_urgent_first(&self, run: &Run, mut hosts: Vec<Name>) -> Vec<Name> {
+        if let Some(source) = run.job.as_ref().and_then(|job| job.choices.source.as_ref())
+            && source.kind == SourceKind::Rollback
+            && let Some(entry) = releases::entry(self, &source.cluster, source.number)
+        {
+            hosts.sort_by_cached_key(|host| {
+                self.has_whole(host, &entry.release)
+                    && releases::unconfirmed(self, host, &entry.release.job).is_none()
+            });
+        }
+        hosts
     }
-    hosts
-}
 
-/// The open releases that a start cancels, because it is a rollback of their job in their cluster. Oldest first.
-pub(super) fn undone_runs(state: &State, start: &StartJob) -> Vec<RunId> {
-    let Some(source) = start.choices.source.as_ref().filter(|source| source.kind == SourceKind::Rollback)
-    else {
-        return Vec::new();
-    };
-    let open = releases::open_runs(state, &source.cluster, &start.job);
-    // Skip runs that are already being cancelled, because a second cancel would also end their cleanup steps.
-    open.filter(|run| !run.cancel_requested).map(|run| run.id).collect()
-}
-
-/// The scope and the steps of a start that names an earlier release.
-pub(super) fn plan(
-    state: &State,
-    job: &Job,
-    start: &StartJob,
-    source: &ReleaseSource,
-) -> Result<(Scope, Vec<Planned>), Rejection> {
-    let title = format!("release {} of cluster `{}`", source.number, source.cluster);
-    let entry =
-        releases::entry(state, &source.cluster, source.number).filter(|entry| entry.release.job == start.job);
-    let entry = entry.ok_or_else(|| Rejection::not_found("release", source.number))?;
-    let is_promotion = source.kind == SourceKind::Promotion;
-    let cluster = match &start.scope.cluster {
-        Some(destination) if is_promotion => destination,
-        _ => &source.cluster,
-    };
-    if let Some(why) = why_unusable(job, &entry, cluster, source.kind) {
-        return Err(Rejection::conflict(format!("{title} {why}")));
-    }
-    let run = Arc::new(job_run(state, job, &entry, start, cluster));
-    let mut all = steps::of_entry(state, &source.cluster, &entry);
-    let approval = match source.kind {
-        SourceKind::AutomaticRollback(_) => None,
-        SourceKind::Rollback | SourceKind::Promotion => steps::take_approvals(&mut all, job, &entry),
-    };
-    let chosen = steps::chosen(all, source.kind, start.choices.is_fast, approval);
-    let mut planned = Vec::new();
-    for step in steps::at_pace(chosen, run.pace) {
-        let step = if is_promotion {
-            steps::with_values(step, &entry.release.with, &run.with)
-        } else {
-            step.with_results(&entry.release.results)
+    /// The open releases that a start cancels, because it is a rollback of their job in their cluster. Oldest first.
+    pub(crate) fn undone_runs(&self, start: &StartJob) -> Vec<RunId> {
+        let Some(source) = start.choices.source.as_ref().filter(|source| source.kind == SourceKind::Rollback)
+        else {
+            return Vec::new();
         };
-        planned.push(step.of_job(Some(&run)));
+        let open = releases::open_runs(self, &source.cluster, &start.job);
+        // Skip runs that are already being cancelled, because a second cancel would also end their cleanup steps.
+        open.filter(|run| !run.cancel_requested).map(|run| run.id).collect()
     }
-    if !is_promotion {
-        versioned::use_results(state, &mut planned, &entry.release.results);
+
+    /// The scope and the steps of a start that names an earlier release.
+    pub(crate) fn plan_earlier_release(
+        &self,
+        job: &Job,
+        start: &StartJob,
+        source: &ReleaseSource,
+    ) -> Result<(Scope, Vec<Planned>), Rejection> {
+        let title = format!("release {} of cluster `{}`", source.number, source.cluster);
+        let entry = releases::entry(self, &source.cluster, source.number)
+            .filter(|entry| entry.release.job == start.job);
+        let entry = entry.ok_or_else(|| Rejection::not_found("release", source.number))?;
+        let is_promotion = source.kind == SourceKind::Promotion;
+        let cluster = match &start.scope.cluster {
+            Some(destination) if is_promotion => destination,
+            _ => &source.cluster,
+        };
+        if let Some(why) = why_unusable(job, &entry, cluster, source.kind) {
+            return Err(Rejection::conflict(format!("{title} {why}")));
+        }
+        let run = Arc::new(job_run(self, job, &entry, start, cluster));
+        let mut all = steps::of_entry(self, &source.cluster, &entry);
+        let approval = match source.kind {
+            SourceKind::AutomaticRollback(_) => None,
+            SourceKind::Rollback | SourceKind::Promotion => steps::take_approvals(&mut all, job, &entry),
+        };
+        let chosen = steps::chosen(all, source.kind, start.choices.is_fast, approval);
+        let mut planned = Vec::new();
+        for step in steps::at_pace(chosen, run.pace) {
+            let step = if is_promotion {
+                steps::with_values(step, &entry.release.with, &run.with)
+            } else {
+                step.with_results(&entry.release.results)
+            };
+            planned.push(step.of_job(Some(&run)));
+        }
+        if !is_promotion {
+            versioned::use_results(self, &mut planned, &entry.release.results);
+        }
+        if !planned.iter().any(|step| step.action().kind.works_on_nodes()) {
+            return Err(Rejection::conflict(format!("{title} has no step for the hosts of the cluster")));
+        }
+        if !steps::fit_one_batch(&planned) {
+            return Err(Rejection::conflict(format!(
+                "{title} has steps on different hosts, which can't share batches: run job `{}` with its values",
+                start.job
+            )));
+        }
+        let needed = planned.iter().flat_map(|step| needs(step.action(), step.arguments()));
+        let missing = Vec::from_iter(missing_among(self, &entry, needed));
+        if !missing.is_empty() {
+            return Err(Rejection::conflict(format!("{title} has lost {}", missing.join(", "))));
+        }
+        self.check_requested(&planned)?;
+        Ok((self.checked_scope(Scope { cluster: Some(cluster.clone()), node: None })?, planned))
     }
-    if !planned.iter().any(|step| step.action().kind.works_on_nodes()) {
-        return Err(Rejection::conflict(format!("{title} has no step for the hosts of the cluster")));
-    }
-    if !steps::fit_one_batch(&planned) {
-        return Err(Rejection::conflict(format!(
-            "{title} has steps on different hosts, which can't share batches: run job `{}` with its values",
-            start.job
-        )));
-    }
-    let needed = planned.iter().flat_map(|step| needs(step.action(), step.arguments()));
-    let missing = Vec::from_iter(missing_among(state, &entry, needed));
-    if !missing.is_empty() {
-        return Err(Rejection::conflict(format!("{title} has lost {}", missing.join(", "))));
-    }
-    state.check_requested(&planned)?;
-    Ok((state.checked_scope(Scope { cluster: Some(cluster.clone()), node: None })?, planned))
 }
 
 /// Why `cluster` can't get an entry. The text follows the entry's name.

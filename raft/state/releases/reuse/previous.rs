@@ -5,9 +5,10 @@ use std::sync::Arc;
 use rscaler_command::Rejection;
 use rscaler_model::{Name, Run, RunState, SourceKind, Stop};
 
-use crate::releases::rollbacks::is_rollback;
-use crate::releases::waiting::only_waits;
-use crate::releases::{self, HistoryEntry, ReleaseStatus, Unconfirmed, inputs, installed};
+use crate::balancing::host::Unconfirmed;
+use crate::release_source::is_rollback;
+use crate::releases::{self, HistoryEntry, ReleaseStatus, inputs, installed};
+use crate::runs::waiting::only_waits;
 use crate::{Release, State};
 
 /// The number of the release that the hosts of a cluster had before their latest change, or before the latest change by the job `only`.

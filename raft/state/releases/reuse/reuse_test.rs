@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use super::steps;
+use crate::balancing::host::Unconfirmed;
 use crate::releases;
 use crate::scaling::application_test::{cluster_of, fail, start_release, work};
 use crate::testing::*;
@@ -96,7 +97,7 @@ fn a_rollback_cancels_open_releases_and_repeats_the_old_steps_on_the_hosts() {
         assert_eq!(driver.state.releases_of(&name("web"))[0].run, rollback);
         let doubts =
             ["a", "b"].map(|host| releases::unconfirmed(&driver.state, &name(host), &name("release")));
-        assert_eq!(doubts, [Some(releases::Unconfirmed::SkippedStep(rollback)), None]);
+        assert_eq!(doubts, [Some(Unconfirmed::SkippedStep(rollback)), None]);
         let entry = releases::entry(&driver.state, &name("web"), 1).unwrap();
         assert_eq!(super::not_repeated(&driver.state, &name("web"), &entry, false), ["migrate", "dns"]);
     }

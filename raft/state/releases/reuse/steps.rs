@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::State;
+use crate::planned_step::Planned;
 use crate::releases::HistoryEntry;
 use crate::runs::jobs::placement;
-use crate::runs::plans::Planned;
 use rscaler_model::{
     Action, ActionKind, Approval, Arguments, Job, Name, OnFailure, OnRollback, Pace, SourceKind, Spread,
     StepPart, Target, When, step_title,

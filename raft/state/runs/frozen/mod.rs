@@ -2,10 +2,9 @@
 
 pub(crate) mod old_form;
 
-use super::jobs::reuse::automatic;
 use super::versioned::{Rules, TODAY};
 use crate::State;
-use crate::scaling::service::balancers::has_failing_balancer;
+use crate::balancing::balancers::has_failing_balancer;
 use crate::target_groups::{is_rejected, serves};
 use rscaler_model::{ActionKind, CommandAction, Name, RunStep, Value, level, misleads};
 
@@ -21,7 +20,7 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 }
 
 /// Every host in service counts as serving, and the last one is drained.
-/// A rollback is as careful as a release, and a run that waits keeps its place and its batch.
+/// A run that waits keeps its batch.
 /// A repair waits for no second opinion, and only the host of its alert can hold it back.
 const BEFORE_GUARD: Rules = Rules {
     wait_of_repair: |_, _, _, _| None,
@@ -39,16 +38,7 @@ const BEFORE_GUARD: Rules = Rules {
     split_off_drained: |_, _, hosts| (hosts, Vec::new()),
     take_turns_back: |_, _, _| None,
     may_undrain: |_, _, _| true,
-    waits_for_run: |_, _, _, is_ahead| is_ahead,
     change_kept_by_retry: |_, _| None,
-    broken_by_rollback: |_, _| None,
-    stored_commit: |_, _, _| None,
-    stops_at: |_, _, _| true,
-    passes_over_failure: |_, _, _| false,
-    use_results: |_, _, _| (),
-    hosts_to_roll_back: |state, run, cluster, job| {
-        automatic::changed_hosts(state, run, cluster, job, |other| other == run.id)
-    },
     ..TODAY
 };
 
@@ -66,10 +56,9 @@ fn batch_to_drain(state: &State, mut waiting: Vec<Name>, size: usize, is_canary:
 }
 
 /// A job is not started if a parameter that one of its scripts reads is empty.
-/// An incident keeps no earlier runs, and only evidence is called by its comment.
+/// Only evidence is called by its comment.
 const BEFORE_PARSED_SCRIPTS: Rules = Rules {
     check_values: |_, job, with, results, errors| job.check_values(with, results, errors),
-    runs_before: |_, _| Vec::new(),
     inline_title: heading_or_summary,
     ..BEFORE_GUARD
 };

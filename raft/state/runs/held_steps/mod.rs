@@ -12,7 +12,6 @@ use super::versioned;
 use crate::history::NewFact;
 use crate::holds::frozen::Hold;
 use crate::messages::causes::Reachability;
-use crate::scaling::gates::Gate;
 use crate::triggers::windows::OpenWindows;
 use crate::{Notice, State};
 use rscaler_model::holds::{StepWait, TriggerHold, words};
@@ -26,6 +25,15 @@ const WITHDRAWN_MAX: usize = 500;
 
 /// Identifies a concurrency limit that runs share: the name of a trigger, and the name of an action in its steps.
 pub(super) type Slots = (Name, Name);
+
+/// Whether a step may begin.
+pub(crate) enum Gate {
+    Open,
+    /// The step has to wait, for this reason.
+    Closed(StepWait),
+    /// The step can never begin, for this reason.
+    Failed(String),
+}
 
 impl State {
     /// Skips or holds a step, or drops its run, if the alert or a mute asks for that. Returns whether it has.
@@ -194,7 +202,7 @@ impl State {
         }
     }
 
-    pub(super) fn hold_run(&mut self, id: RunId, index: u32, wait: StepWait) {
+    pub(crate) fn hold_run(&mut self, id: RunId, index: u32, wait: StepWait) {
         let row = Hold::new(self, &wait);
         let known = self.runs.held.get(&id);
         if known.is_some_and(|known| **known == row) {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::releases::tolerance::was_absent;
+use crate::balancing::drains::was_absent;
 use crate::runs::versioned;
 use crate::task_facts::{failed_hosts, missed_hosts};
 use crate::{Absence, State};
@@ -132,8 +132,8 @@ impl State {
             None => failed_hosts(self, task)?.nodes.to_vec(),
         };
         let run = self.run(task.run)?;
-        let is_tolerated = nodes.iter().all(|node| was_absent(self, run.id, node))
-            || versioned::passes_over_failure(self, run, step);
+        let is_tolerated =
+            nodes.iter().all(|node| was_absent(self, run.id, node)) || self.passes_over_failure(run, step);
         (!nodes.is_empty() && is_tolerated && self.has_others(run, task.step, &nodes)).then_some(nodes)
     }
 
@@ -171,9 +171,9 @@ impl State {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use crate::balancing::service_test::hosts;
     use crate::scaling::application_test::{only, start_release, work};
     use crate::scaling::scaling_test::open;
-    use crate::scaling::service::service_test::hosts;
     use crate::testing::*;
     use rscaler_command::{Ending, EndingResult, Progress};
     use rscaler_model::*;

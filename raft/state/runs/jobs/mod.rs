@@ -5,16 +5,14 @@ mod dead_hosts;
 mod jobs_test;
 pub(super) mod narrowing;
 pub(crate) mod placement;
-pub mod queue;
-pub mod reuse;
 pub(crate) mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::plans::Planned;
 use super::{refuse_fields, versioned};
 use crate::State;
+use crate::planned_step::Planned;
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply, StartJob};
 use rscaler_model::{
     Action, Actor, Approval, Argument, Arguments, Cause, Credential, Job, JobCall, JobChoices, JobRun, Kind,
@@ -84,7 +82,7 @@ impl State {
             cause = Cause::Webhook { job: start.job.clone(), origin: origin.clone() };
         }
         let (scope, steps) = self.plan_start(start)?;
-        let undone = reuse::undone_runs(self, start);
+        let undone = self.undone_runs(start);
         let run = self.create_run(cause, scope, steps, None)?;
         // Cancel the releases that a rollback undoes only after its run was created, so that a refused rollback cancels nothing. The
         // new run waits until they have ended.
@@ -114,7 +112,7 @@ impl State {
             }
             let nodes = self.nodes_of_step(&action, &step.target, &run);
             let hosts = nodes.as_ref().ok().filter(|nodes| step.part != StepPart::Once && !nodes.is_empty());
-            let hosts = hosts.map(|hosts| reuse::most_urgent_first(self, &run, hosts.clone()));
+            let hosts = hosts.map(|hosts| self.most_urgent_first(&run, hosts.clone()));
             let batches =
                 hosts.and_then(|hosts| Some(self.batches_of(&pace.take()?, hosts, BATCHES_SHOWN_MAX)));
             previews.push(StepPreview {
@@ -170,13 +168,13 @@ impl State {
             .collect()
     }
 
-    fn plan_start(&self, start: &StartJob) -> Result<(Scope, Vec<Planned>), Rejection> {
+    pub(crate) fn plan_start(&self, start: &StartJob) -> Result<(Scope, Vec<Planned>), Rejection> {
         let job = self.job(&start.job).ok_or_else(|| Rejection::not_found(Kind::Job, &start.job))?;
         if let Some(source) = &start.choices.source {
-            return reuse::plan(self, job, start, source);
+            return self.plan_earlier_release(job, start, source);
         }
         let mut start = versioned::with_chosen_hosts(self, job, start);
-        values::add_those_of_cluster(self, &start.job, &start.scope, &mut start.with);
+        self.add_values_of_cluster(&start.job, &start.scope, &mut start.with);
         let start = &start;
         let mut errors = ValidationErrors::default();
         let results = self.results_in(job, |name| self.action(name));

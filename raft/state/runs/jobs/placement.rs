@@ -1,7 +1,7 @@
 //! Decides where the steps of a job run: it resolves the variables of targets, and finds the hosts that form the batches.
 
 use crate::State;
-use crate::runs::plans::Planned;
+use crate::planned_step::Planned;
 use rscaler_command::{Rejection, RejectionKind};
 use rscaler_model::target_template::{self, TargetTemplate, TargetValues};
 use rscaler_model::{JobRun, Kind, Name, Run, RunStep, Scope, StepPart, Target, When};

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::runs::plans::Planned;
-use crate::{State, releases};
-use rscaler_model::{Action, ActionKind, Argument, Arguments, Name, Parameter, Scope};
+use crate::planned_step::Planned;
+use rscaler_model::{Action, ActionKind, Argument, Arguments, Parameter};
 
 /// Lets the scripts of these steps ask for all `parameters` of their job, and for the secret results of earlier steps. A stored
 /// action gets a secret only if it asks for that itself. `given` has the values of the start.
@@ -58,28 +57,6 @@ pub(in crate::runs) fn share(
         shared.push(step.also_with(&values));
     }
     shared
-}
-
-/// Adds the values that a cluster keeps for the `per_cluster` parameters of a job, unless the start has `given` others.
-/// Secrets are left out, because only a person with the right to them may give them.
-pub(in crate::runs) fn add_those_of_cluster(
-    state: &State,
-    name: &Name,
-    scope: &Scope,
-    given: &mut Arguments,
-) {
-    let Some(job) = state.job(name) else { return };
-    let cluster = job.cluster.as_ref().or(scope.cluster.as_ref());
-    let Some(cluster) = cluster else { return };
-    // Prefer the values of the newest open release, so that a run queued behind it does not revert a value that it sets.
-    let open = releases::open_runs(state, cluster, name).filter(|run| !run.cancel_requested).last();
-    let present = open.and_then(|run| Some(&run.job.as_ref()?.with));
-    let present = present.or_else(|| Some(&releases::wanted(state, cluster, name)?.with));
-    for (parameter, value) in present.into_iter().flatten() {
-        if job.per_cluster.contains(parameter) && matches!(value, Argument::Text(_)) {
-            given.entry(parameter.clone()).or_insert_with(|| value.clone());
-        }
-    }
 }
 
 fn takes(action: &Action, name: &str, is_secret: bool) -> bool {

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::super::TASKS_MADE_MAX;
-use crate::runs::jobs::{placement, reuse};
+use crate::runs::jobs::placement;
 use crate::runs::versioned;
 use crate::{Notice, State};
 use rscaler_model::holds::StepWait;
@@ -97,7 +97,7 @@ impl State {
         if nodes.len() + rollout.hosts.len() > Rollout::HOSTS_MAX {
             return Err(format!("a job goes through at most {} hosts: narrow its start", Rollout::HOSTS_MAX));
         }
-        Ok(reuse::most_urgent_first(self, run, nodes))
+        Ok(self.most_urgent_first(run, nodes))
     }
 
     /// The hosts of a run that have not had their turn, in the order in which they get it.

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::last_host;
-use crate::clock::in_words;
 use crate::runs::versioned;
 use crate::target_groups::is_joining;
+use crate::text::in_words;
 use crate::{Absence, State};
 use rscaler_model::holds::{StepWait, words};
 use rscaler_model::{HostState, MachineFacts, Name, RolloutHost, Run, RunId, StepPart, Stop};

@@ -7,9 +7,9 @@ use rscaler_model::holds::{NotBack, StepWait};
 use rscaler_model::{Name, Run, RunStep};
 
 use crate::State;
-use crate::releases::rollbacks::is_rollback;
-use crate::scaling::service::balancers::{has_failing_balancer, waits_only_for_failing};
-use crate::scaling::service::verdict;
+use crate::balancing::balancers::{has_failing_balancer, waits_only_for_failing};
+use crate::balancing::verdict;
+use crate::release_source::is_rollback;
 use crate::target_groups::{is_rejected, serves};
 
 /// Chooses up to `size` of the `waiting` hosts, so that their cluster keeps a host that serves.

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::releases::rollbacks;
+use crate::balancing::drains::was_absent;
 use crate::runs::jobs::placement;
-use crate::runs::versioned;
 use crate::task_facts::failed_hosts;
+use crate::tasks::facts::was_false_before;
 use crate::{Notice, State};
 use rscaler_model::{
     HostState, Name, OnFailure, Rollout, Run, RunId, StepPart, StepState, Stop, Task, TaskId, TaskState,
@@ -85,7 +85,7 @@ impl State {
 
     /// Whether a step has failed in a way that requires the earlier work to be rolled back.
     pub(in crate::runs) fn calls_for_rollback(&self, run: &Run, step: &rscaler_model::RunStep) -> bool {
-        super::super::can_be_undone(step) && !crate::releases::versioned::is_closing_message(self, run, step)
+        super::super::can_be_undone(step) && !self.is_closing_message(run, step)
     }
 
     fn effects_of(&self, run: &Run, id: TaskId) -> Vec<Effect> {
@@ -110,7 +110,7 @@ impl State {
                     && !is_spared
                     && self.has_left_out(run, task.step, &node),
                 is_void: task.state == TaskState::Cancelled && !task.has_begun(),
-                was_false_before: rollbacks::was_false_before(self, task),
+                was_false_before: was_false_before(self, task),
                 node,
             });
         }
@@ -204,7 +204,7 @@ impl State {
     /// Counts a host as failed, and stops the run if that is one too many.
     pub(super) fn fail_host(&mut self, id: RunId, node: &Name) {
         let mut is_too_many = false;
-        let was_absent = crate::releases::tolerance::was_absent(self, id, node);
+        let was_absent = was_absent(self, id, node);
         self.change_rollout(id, |rollout| {
             let Some(host) = rollout.hosts.get_mut(node).filter(|host| !host.has_failed) else { return };
             host.has_failed = true;
@@ -219,7 +219,7 @@ impl State {
                 is_canary || rollout.failures as usize > rollout.pace.max_failures.of(rollout.total as usize);
         });
         self.drain_failed(id, node);
-        if is_too_many && self.run(id).is_some_and(|run| versioned::stops_at(self, run, node)) {
+        if is_too_many && self.run(id).is_some_and(|run| self.stops_at(run, node)) {
             self.stop_rollout(id, Stop::Failure);
         }
     }
@@ -290,7 +290,7 @@ impl State {
         if is_watched && let Some((trigger, node)) = self.first_alert_in(rollout) {
             return Some((format!("alert `{trigger}` has begun on `{node}`"), node));
         }
-        let node = versioned::broken_by_rollback(self, run)?;
+        let node = self.broken_by_rollback(run)?;
         Some((format!("`{node}` fails its health check since the rollback"), node))
     }
 

@@ -7,11 +7,11 @@ use rscaler_command::{Command, EndingResult, MachineState, Reply};
 use rscaler_model::holds::StepWait;
 use rscaler_model::*;
 
+use crate::balancing::service_test::{cordon, hosts, listed, log_in, scrape_exporter};
 use crate::scaling::application_test::{
     balanced, cluster_of, fail, only, put_command, put_playbook, read, see, start_release, work,
 };
 use crate::scaling::scaling_test::{nodes, open, set_desired};
-use crate::scaling::service::service_test::{cordon, hosts, listed, log_in, scrape_exporter};
 use crate::testing::*;
 
 pub(super) const NOTHING: [&str; 0] = [];

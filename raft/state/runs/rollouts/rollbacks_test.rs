@@ -8,11 +8,12 @@ use super::promises_test::{
     DRAINED, NOTHING, ONE_BY_ONE, edit_release, finish, members, on_hosts, put_patch, release_to_staging,
     released, reuse_first_release, start, work_except,
 };
+use crate::balancing::host::Unconfirmed;
+use crate::balancing::service_test::{cordon, hosts, log_in, scrape_exporter};
 use crate::release_reuse::previous_release;
-use crate::releases::{self, Unconfirmed};
+use crate::releases;
 use crate::scaling::application_test::{cluster_of, describe, fail, only, read, start_release, work};
 use crate::scaling::scaling_test::{open, set_desired};
-use crate::scaling::service::service_test::{cordon, hosts, log_in, scrape_exporter};
 use crate::testing::*;
 
 const APPROVAL: Option<Approval> =

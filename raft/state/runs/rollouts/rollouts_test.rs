@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use crate::Absence;
+use crate::balancing::service_test::{cordon, hosts, listed, scrape_exporter};
 use crate::scaling::application_test::{
     balanced, cluster_of, describe, fail, only, put_playbook, read, start_release, work,
 };
 use crate::scaling::scaling_test::{do_task, nodes, open, set_desired};
-use crate::scaling::service::service_test::{cordon, hosts, listed, scrape_exporter};
 use crate::testing::*;
 use crate::traffic::{self, Traffic};
 use rscaler_command::{Command, Ending, EndingResult, Progress, Reply, RetryRun};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::State;
-use crate::releases::rollbacks::was_false_before;
 use crate::runs::jobs::placement::hosts_in_batch;
+use crate::tasks::facts::was_false_before;
 use rscaler_model::{ActionKind, HostState, Name, OnFailure, Run, RunStep, StepPart, TaskId, TaskState};
 
 impl State {

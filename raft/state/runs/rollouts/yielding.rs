@@ -4,8 +4,8 @@
 use rscaler_model::{LeftOut, MachineStage, Name, Run, RunId};
 
 use crate::State;
-use crate::releases::waiting::only_waits;
 use crate::runs::versioned;
+use crate::runs::waiting::only_waits;
 
 /// Returns the other run that a new batch has to wait for, and the host that this run holds.
 pub(in crate::runs) fn turn_before_batch(state: &State, run: &Run, batch: &[Name]) -> Option<(RunId, Name)> {

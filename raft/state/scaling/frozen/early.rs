@@ -2,7 +2,7 @@
 
 use super::BEFORE_PLANS;
 use crate::State;
-use crate::scaling::gates::Gate;
+use crate::runs::held_steps::Gate;
 use crate::scaling::healing::TAKEN_BACK;
 use crate::scaling::situation::Source;
 use crate::scaling::versioned::Rules;

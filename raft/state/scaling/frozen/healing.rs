@@ -187,7 +187,7 @@ impl State {
         let mut left = (size.serving as usize / 4).max(1).saturating_sub(leaving.count());
         let mut begun = false;
         for (node, reason) in replaced.collect::<Vec<_>>() {
-            let application = self.scaling.application(&node);
+            let application = self.application(&node);
             match reason {
                 ReplaceReason::Renewed if is_gated => continue,
                 ReplaceReason::Requested if is_in_doubt => continue,
@@ -245,7 +245,7 @@ impl State {
         let has_others =
             LazyCell::new(|| self.members_of(cluster).into_iter().any(|node| !is_interrupted(node)));
         let is_due = |node: &&Name| {
-            let Some(at) = self.scaling.host(node).notice else { return false };
+            let Some(at) = self.balancing.host(node).notice else { return false };
             is_interrupted(node)
                 && self.is_set_up(node)
                 && (now.since(at) >= LAST_MEMBER_STAYS || *has_others)

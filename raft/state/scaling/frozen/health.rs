@@ -63,7 +63,7 @@ impl State {
     ) {
         let now = self.globals.clock.wall;
         let made_by = self.machine(node).map(|machine| machine.made_by);
-        let before = self.scaling.application(node);
+        let before = self.application(node);
         let ailing = match health {
             Health::Bad if starts_anew => Some(now),
             Health::Bad => Some(before.ailing.unwrap_or(now)),
@@ -72,7 +72,7 @@ impl State {
         };
         let is_unhealthy = ailing.is_some_and(|since| now.since(since) >= patience);
         let is_proven = made_by.is_some() && (before.is_proven || ailing.is_none());
-        self.scaling.change_application(node, |it| {
+        self.change_application(node, |it| {
             (it.ailing, it.is_unhealthy, it.is_proven) = (ailing, is_unhealthy, is_proven)
         });
         if is_proven && !before.is_proven {
@@ -99,8 +99,8 @@ impl State {
     /// A new node that has had no reading for `trial` serves all the same: its series may only begin with its first requests.
     fn settle_health_gate(&mut self, node: &Name, health: Health, is_lost: bool, trial: Duration) {
         let now = self.globals.clock.wall;
-        let before = self.scaling.host(node).health_gate;
-        let application = self.scaling.application(node);
+        let before = self.balancing.host(node).health_gate;
+        let application = self.application(node);
         let after = match (before, health) {
             (Some((HealthGate::Unhealthy, _)), _) if application.is_unhealthy => before,
             _ if application.is_unhealthy => Some((HealthGate::Unhealthy, now)),
@@ -117,7 +117,7 @@ impl State {
             _ => before,
         };
         if after != before {
-            self.change_service(node, |tables| tables.change_host(node, |host| host.health_gate = after));
+            self.change_service_row(node, |host| host.health_gate = after);
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::State;
 /// Whether a machine's host has the address that its provider listed last. False if a release before 0.4.0 has edited the host.
 pub fn has_listed_address(state: &State, host: &Name) -> bool {
     let is_unedited = state.object(Kind::Node, host).is_some_and(|object| object.meta.version == 1);
-    let listed = state.scaling.host(host).listed_address.as_ref();
+    let listed = state.balancing.host(host).listed_address.as_ref();
     is_unedited || state.node(host).is_some_and(|node| Some(&node.hostname) == listed)
 }
 
@@ -17,6 +17,6 @@ pub(crate) fn note_edit(state: &mut State, host: &Name, listed: Option<&str>) {
     let Some(node) = state.node(host) else { return };
     if has_machine && (listed.is_some() || has_listed_address(state, host)) {
         let address = listed.unwrap_or(&node.hostname).to_string();
-        state.scaling.change_host(host, |row| row.listed_address = Some(address));
+        state.balancing.change_host(host, |row| row.listed_address = Some(address));
     }
 }

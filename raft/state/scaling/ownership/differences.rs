@@ -7,7 +7,7 @@ use super::{Disowned, Inquiry, asks_about_others};
 use crate::State;
 use crate::history::NewFact;
 use crate::scaling::tables::MachineRow;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use rscaler_command::Rejection;
 use rscaler_command::restore::{Difference, LaunchedMachine, ProviderAnswer};
 use rscaler_model::{
@@ -106,7 +106,7 @@ fn put_node(state: &mut State, index: u64, found: &LaunchedMachine) -> Result<u6
             .cloned()
             .ok_or_else(|| Rejection::not_found("action", &found.deploy))?;
         state.put_deployed_node(index, name, &action, &found.cluster, &found.hostname, found.port)?;
-        state.scaling.change_host(name, |host| {
+        state.balancing.change_host(name, |host| {
             host.backlog = None;
             host.application.is_proven = true;
         });
@@ -127,7 +127,7 @@ fn last_backed_up_release(state: &State, cluster: &Name) -> u64 {
     let lost_at = state.owners().inquiries.lost_at;
     match state.releases_of(cluster).iter().find(|release| release.at > lost_at) {
         Some(first_new) => first_new.number.saturating_sub(1),
-        None => state.scaling.releases.get(cluster).map_or(0, |row| row.count),
+        None => state.releases.count_of(cluster),
     }
 }
 

@@ -6,7 +6,7 @@ use rscaler_model::health::CheckResult;
 use rscaler_model::{Kind, Name, Purpose, Timestamp};
 
 use crate::State;
-use crate::scaling::service::Absence;
+use crate::balancing::Absence;
 
 /// The longest wait for the first health readings of the hosts that a provider has added.
 const FIRST_READINGS_MAX: Duration = Duration::from_secs(120);
@@ -51,6 +51,6 @@ pub(super) fn do_members_pass(state: &State, cluster: &Name, known_at: Timestamp
     state.members_of(cluster).into_iter().all(|host| {
         // The planner may not have stored its view of this evaluation yet.
         !named.contains_key(&Some(host.clone()))
-            && state.scaling.host(host).notes.last_check.is_none_or(|result| result == CheckResult::Passed)
+            && state.balancing.host(host).notes.last_check.is_none_or(|result| result == CheckResult::Passed)
     })
 }

@@ -5,7 +5,7 @@
 //!                            ^----------------(reclaim)--------------'
 //! ```
 //!
-//! If no answer comes, [`super::evidence`] or a person lets a cluster go on without it.
+//! If no answer comes, [`super::restore_verdict`] or a person lets a cluster go on without it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,9 +13,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Owners, differences, first_verdicts};
+use crate::balancing::balancers;
 use crate::scaling::planning;
-use crate::scaling::service::balancers;
-use crate::tasks::shorten;
+use crate::text::shorten;
 use crate::{Notice, State};
 use rscaler_command::restore::{Comparison, ProviderAnswer};
 use rscaler_command::{Outcome, Rejection, Reply};
@@ -124,17 +124,6 @@ pub(super) fn unanswerable_wait<'a>(state: &'a State, cluster: &Name) -> Option<
     (has_failed && !state.is_plane_paused()).then_some(wait)
 }
 
-/// Whether a restored cluster does not know its present hosts yet.
-pub(crate) fn awaits_hosts(state: &State, cluster: &Name) -> bool {
-    wait_for_hosts(state, cluster).is_some()
-}
-
-/// Whether a host that is added now may have joined since the backup, and have a later release than its cluster wants.
-pub(crate) fn may_new_host_be_ahead(state: &State, cluster: &Name) -> bool {
-    awaits_hosts(state, cluster)
-        && state.releases_of(cluster).iter().any(|release| release.at <= state.owners().inquiries.lost_at)
-}
-
 /// The clusters that only a person can let go on, as long as their providers and readings stay as they are.
 pub fn unconfirmed_clusters(state: &State) -> Vec<Name> {
     let clusters = state.objects_of(Kind::Cluster).map(|(name, _)| name);
@@ -164,7 +153,7 @@ pub(crate) fn go_on(state: &mut State, cluster: &Name) -> bool {
         }
         Some(Wait::Confirmation) => {
             change(state, |all| _ = all.unconfirmed.remove(cluster));
-            if super::evidence::is_list_resent(state, cluster) {
+            if super::restore_verdict::is_list_resent(state, cluster) {
                 balancers::forget_lists(state, cluster);
             }
         }
@@ -256,12 +245,6 @@ pub fn await_providers(state: &mut State) {
             balancers::forget_lists(state, &cluster);
         }
     }
-    begin(state, all);
-}
-
-/// Asks all providers again after a recovery. The log entries that the surviving peer lacks may have launched and deleted machines.
-pub(crate) fn ask_after_recovery(state: &mut State) {
-    let all = questions(state);
     begin(state, all);
 }
 
@@ -420,4 +403,28 @@ fn sends_lists(state: &State, cluster: &Name) -> bool {
 
 fn follows(state: &State, cluster: &Name) -> bool {
     state.spec(Kind::Cluster, cluster).and_then(|spec| spec.get()).is_some_and(Cluster::follows)
+}
+
+impl State {
+    /// The function [`awaits_provider`], for earlier topics.
+    pub(crate) fn awaits_provider(&self, cluster: &Name) -> bool {
+        awaits_provider(self, cluster)
+    }
+
+    /// Whether a restored cluster does not know its present hosts yet.
+    pub(crate) fn awaits_hosts(&self, cluster: &Name) -> bool {
+        wait_for_hosts(self, cluster).is_some()
+    }
+
+    /// Whether a host that is added now may have joined since the backup, and have a later release than its cluster wants.
+    pub(crate) fn may_new_host_be_ahead(&self, cluster: &Name) -> bool {
+        self.awaits_hosts(cluster)
+            && self.releases_of(cluster).iter().any(|release| release.at <= self.owners().inquiries.lost_at)
+    }
+
+    /// Asks all providers again after a recovery. The log entries that the surviving peer lacks may have launched and deleted machines.
+    pub(crate) fn ask_providers_after_recovery(&mut self) {
+        let all = questions(self);
+        begin(self, all);
+    }
 }

@@ -6,9 +6,9 @@
 
 pub(crate) mod addresses;
 mod differences;
-mod evidence;
 mod first_verdicts;
 pub(crate) mod inquiries;
+mod restore_verdict;
 #[cfg(test)]
 mod waits_test;
 
@@ -18,22 +18,20 @@ use serde::{Deserialize, Serialize};
 
 pub use self::addresses::has_listed_address;
 pub use self::differences::{UNKNOWN_RUN, dismissed_instances, is_name_used, known_machines};
-pub(crate) use self::evidence::evidence_for;
 use self::inquiries::Inquiries;
 pub use self::inquiries::{
     Inquiry, Wait, asks_about_others, await_providers, await_providers_at, awaits_provider, doubtful_pools,
     ends_wait, inquired_owners, inquiries, unconfirmed_clusters, wait_of,
 };
-pub(crate) use self::inquiries::{
-    ask_after_recovery, awaits_hosts, confirm_hosts, go_on, may_new_host_be_ahead, note_judged,
-};
+pub(crate) use self::inquiries::{confirm_hosts, go_on, note_judged};
+pub(crate) use self::restore_verdict::evidence_for;
 use super::tables::MachineRow;
 use crate::history::NewFact;
 use crate::{Notice, State};
 use rscaler_command::{Outcome, Reply};
 use rscaler_model::{
-    Application, Elapsed, FactType, Kind, Machine, MachineFacts, MachineStage, Name, Origin, ReplaceReason,
-    level, stored,
+    Application, Elapsed, FactType, Kind, Machine, MachineFacts, MachineStage, Name, Origin, Registration,
+    ReplaceReason, level, stored,
 };
 
 /// The most ids of earlier control planes that are remembered. Each costs a run of a profile's `list`.
@@ -216,7 +214,7 @@ impl State {
             application,
             ..Machine::clone(old)
         };
-        self.scaling.change_host(node, |host| host.application = Application::default());
+        self.balancing.change_host(node, |host| host.application = Application::default());
         self.put_machine(node, Some(machine));
         if let Some(facts) = &row.facts {
             let facts = MachineFacts {
@@ -236,6 +234,14 @@ impl State {
             .take_while(|release| self.has_whole(node, release))
             .last()
             .map_or(known, |release| release.number)
+    }
+
+    /// Where a machine of a restored backup is registered, until it is reclaimed.
+    pub(crate) fn disowned_registrations<'a>(&'a self, node: &Name) -> Option<&'a Vec<Registration>> {
+        if !crate::balancing::versioned::reads_targets(self) || self.disowned_machine(node).is_none() {
+            return None;
+        }
+        self.scaling.disowned.get(node)?.row.facts.as_ref()?.registered.as_ref()
     }
 }
 

@@ -8,7 +8,7 @@ use rscaler_model::{Name, Timestamp};
 use super::first_verdicts;
 use super::inquiries::{Wait, unanswerable_wait};
 use crate::State;
-use crate::scaling::service::{balancers, verdict};
+use crate::balancing::{balancers, verdict};
 
 /// Returns how much evidence there is that a cluster can continue although its provider does not answer.
 pub(crate) fn evidence_for(state: &State, cluster: &Name) -> RestoreVerdict {

@@ -6,12 +6,13 @@ use rscaler_command::{Command, StartStep, What};
 use rscaler_model::*;
 
 use super::{Wait, await_providers, wait_of};
+use crate::State;
+use crate::balancing::balancers::balancers_test::sample;
+use crate::balancing::service_test::{cordon, log_in};
 use crate::scaling::application_test::{
     balanced, cluster_of, only, put_command, put_policy, read, read_with, use_pool, work,
 };
 use crate::scaling::scaling_test::set_desired;
-use crate::scaling::service::balancers::balancers_test::sample;
-use crate::scaling::service::service_test::{cordon, log_in};
 use crate::testing::*;
 
 fn answer(driver: &mut Driver, comparison: Comparison) {
@@ -218,7 +219,7 @@ fn one_command_ends_the_wait_for_a_pool_whose_hosts_fail() {
     set_desired(&mut driver, 2);
     driver.apply(Command::Resume).unwrap();
     assert!(waits(&mut driver), "a script that resumes at once has not looked at the balancer");
-    driver.change_outside_log(super::ask_after_recovery);
+    driver.change_outside_log(State::ask_providers_after_recovery);
     driver.pass(60_000);
     assert_eq!(wait_of(&driver.state, &name("web")), Some(Wait::Confirmation));
     driver.apply(Command::Resume).unwrap();

@@ -10,10 +10,10 @@ use rscaler_planners::clusters::placement::{self, Rule};
 
 use super::observe;
 use super::planning_test::{evaluate, fail_for, members, reasons, with_check};
+use crate::balancing::balancers::records;
+use crate::balancing::service_test::{cordon, hosts, listed, log_in, scrape_exporter};
 use crate::scaling::application_test::{balanced, cluster_of, read_with, work};
 use crate::scaling::scaling_test::{check, nodes};
-use crate::scaling::service::balancers::records;
-use crate::scaling::service::service_test::{cordon, hosts, listed, log_in, scrape_exporter};
 use crate::testing::*;
 
 const FIVE: [&str; 5] = ["a", "b", "c", "d", "e"];

@@ -13,7 +13,7 @@ use rscaler_model::{Cause, Kind, Name, Node, Purpose, Supply};
 use super::premise::fingerprint_of;
 use super::rows::{self, HostRows};
 use crate::State;
-use crate::scaling::service::{balancers, verdict};
+use crate::balancing::{balancers, verdict};
 use crate::scaling::{ownership, places, shrinking, versioned};
 
 /// The clusters that the planner looks after.
@@ -82,7 +82,7 @@ fn host(state: &State, cluster: &Name, rows: &HostRows<'_>, is_member: bool) -> 
                 || row.backlog.is_some() && state.is_catching_up(name),
             is_stranded: row.stranding.is_some(),
             is_outdated: row.backlog.is_some(),
-            awaits_key: (!is_member || row.notes.is_needed) && verdict::awaits_key(state, name),
+            awaits_key: (!is_member || row.notes.is_needed) && state.is_out_until_identified(name),
         },
         readings: Readings::default(),
         progress: Progress::default(),
@@ -135,7 +135,7 @@ fn progress(state: &State, cluster: &Name, host: &Host) -> Progress {
         is_reversible: state.reversible_removal(&host.name).is_some(),
         is_in_avoided_subnet: host.is_leaving() && state.is_in_avoided_subnet(&host.name, cluster),
         has_pool_host: state.standby_host(&host.name).is_some(),
-        interrupted_at: state.scaling.host(&host.name).notice,
+        interrupted_at: state.balancing.host(&host.name).notice,
     }
 }
 

@@ -10,9 +10,9 @@ use rscaler_planners::clusters::{ReasonKind, plan};
 use rscaler_util::work::count_rows;
 
 use super::observe;
+use crate::balancing::service_test::{hosts, listed, log_in};
 use crate::scaling::application_test::{balanced, cluster_of, only, put_policy, read, read_with, work};
 use crate::scaling::scaling_test::{check, nodes, open, run_by_hand, set_desired};
-use crate::scaling::service::service_test::{hosts, listed, log_in};
 use crate::testing::*;
 use crate::workload::shrinking_cluster;
 

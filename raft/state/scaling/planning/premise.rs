@@ -36,7 +36,8 @@ pub(super) fn fingerprint_of(state: &State, cluster: &Name, rows: &[HostRows<'_>
     let policy = state.policy_of(cluster).and_then(|(name, _)| version(state, Kind::ScalingPolicy, name));
     let wanted = state.scaling(cluster).map(|row| (row.desired, row.renewal, row.not_before));
     let open_release = state.open_releases(cluster).next().map(|run| run.id);
-    let releases = state.scaling.releases.get(cluster).map(|row| (row.count, row.last.len(), open_release));
+    let releases =
+        state.releases.by_cluster().get(cluster).map(|row| (row.count, row.last.len(), open_release));
     rscaler_codec::fingerprint(&(releases, version(state, Kind::Cluster, cluster), policy, wanted, hosts))
 }
 

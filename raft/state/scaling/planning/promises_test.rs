@@ -6,11 +6,11 @@ use rscaler_model::balancers::PHASE_PARAMETER;
 use rscaler_model::testing::ec2_profile_with_options;
 use rscaler_model::*;
 
+use crate::balancing::service_test::{cordon, hosts, listed};
 use crate::scaling::application_test::{
     balanced, cluster_of, fail, only, put_command, put_policy, read, start_release, work,
 };
 use crate::scaling::scaling_test::{desired, driver, load, nodes, policy, run_by_hand, set_desired, settle};
-use crate::scaling::service::service_test::{cordon, hosts, listed};
 use crate::testing::*;
 
 const NOTHING: [&str; 0] = [];

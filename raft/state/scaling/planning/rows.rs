@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rscaler_model::{Kind, Machine, Name, Object};
 
 use crate::State;
-use crate::scaling::service::Host;
+use crate::balancing::host::Host;
 
 pub(super) struct HostRows<'a> {
     pub(super) name: &'a Name,
@@ -24,7 +24,7 @@ pub(super) fn of_cluster<'a>(state: &'a State, cluster: &Name) -> Vec<HostRows<'
     let rows = hosts.union(machines).map(|name| HostRows {
         name,
         object: state.object(Kind::Node, name),
-        row: state.scaling.host(name),
+        row: state.balancing.host(name),
         machine: state.machine(name),
     });
     rows.collect()

@@ -61,12 +61,12 @@ fn set_health(state: &mut State, host: &Name, health: &Health) {
     if state.node(host).is_none() {
         return;
     }
-    state.scaling.change_application(host, |application| {
+    state.change_application(host, |application| {
         application.ailing = health.failing_since;
         application.is_unhealthy = health.is_unhealthy;
         application.is_proven = health.is_proven;
     });
-    state.scaling.change_host(host, |row| {
+    state.balancing.change_host(host, |row| {
         row.health_gate = health.health_gate;
         row.notes = health.notes;
     });
@@ -75,7 +75,7 @@ fn set_health(state: &mut State, host: &Name, health: &Health) {
 
 fn set_record(state: &mut State, host: &Name, record: &[u8]) {
     if state.node(host).is_some() {
-        state.scaling.change_host(host, |row| row.record = record.to_vec());
+        state.balancing.change_host(host, |row| row.record = record.to_vec());
     }
 }
 

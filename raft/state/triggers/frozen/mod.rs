@@ -3,9 +3,11 @@
 pub(super) mod own_health;
 
 use super::versioned::{self, Rules, TODAY};
+use super::window_names::by_name_alone;
 use super::{firing, windows};
 use crate::State;
 use rscaler_decide::watch::Watch;
+use rscaler_model::holds::TriggerHold;
 use rscaler_model::{Kind, Name, level};
 
 pub(super) fn rules(level: u16) -> &'static Rules {
@@ -22,7 +24,7 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 const BEFORE_PLANS: Rules = Rules {
     criterion_to_keep: |_, _| None,
     paused_since: |_, _, _| None,
-    hold_of_window: crate::holds::frozen::hold_of_window,
+    hold_of_window,
     sweep: |state| {
         state.expire_repairs();
         state.check_own_health();
@@ -90,4 +92,9 @@ pub(crate) fn upgrade(state: &mut State, before: u16) {
         state.changes_made = 0;
         state.settle_triggers();
     }
+}
+
+/// Below [`level::FACTS`], a real window with the placeholder name of a cordon or a drain counts as that cordon or drain.
+fn hold_of_window(_: &State, name: &Name) -> TriggerHold {
+    by_name_alone(name)
 }

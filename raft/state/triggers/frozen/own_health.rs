@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::State;
-use crate::clock::in_words;
+use crate::text::in_words;
 use crate::triggers::built_in::{RECEIVER_LABEL, TRIGGER_LABEL};
 use rscaler_command::built_in::BuiltIn;
 use rscaler_command::{Evaluation, RuleHealth};

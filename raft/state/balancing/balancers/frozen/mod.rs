@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::runs::plans::Planned;
-use crate::tasks::shorten;
+use crate::planned_step::Planned;
+use crate::text::shorten;
 use crate::{Notice, State};
 use rscaler_decide::observed_balancers::Handover;
 use rscaler_model::{
@@ -50,7 +50,7 @@ pub(crate) struct Sending {
 
 /// How far these rules have come with a cluster. `None` once the planner has taken over.
 pub(super) fn handover(state: &State, cluster: &Name) -> Option<Handover> {
-    let row = state.scaling.balancing.get(cluster)?;
+    let row = state.balancing.old_sendings.get(cluster)?;
     if row.run.and_then(|run| state.run(run)).is_some_and(|run| run.state == RunState::Running) {
         return Some(Handover::Running);
     }
@@ -70,7 +70,7 @@ impl State {
         if self.service_of(cluster).balancers.is_empty() {
             return false;
         }
-        if let Some(run) = self.scaling.balancing.get(cluster).and_then(|row| row.run) {
+        if let Some(run) = self.balancing.old_sendings.get(cluster).and_then(|row| row.run) {
             match self.run(run).map(|run| run.state) {
                 Some(RunState::Running) => return false,
                 Some(RunState::Succeeded) => self.balancing_ended(cluster, None),
@@ -81,7 +81,7 @@ impl State {
             }
         }
         let (wanted, steps) = self.wanted_sending(cluster);
-        let is_sent = self.scaling.balancing.get(cluster).is_some_and(|row| {
+        let is_sent = self.balancing.old_sendings.get(cluster).is_some_and(|row| {
             let is_due = row.failure.is_some() && row.not_before <= self.globals.clock.elapsed;
             row.sent.as_ref() == Some(&wanted) && !is_due
         });
@@ -162,20 +162,20 @@ impl State {
     /// Until now, a leaving node that the last list has dropped may have got work.
     fn note_unlisted(&mut self, cluster: &Name) {
         let now = self.globals.clock.wall;
-        let Some(row) = self.scaling.balancing.get(cluster).cloned() else { return };
+        let Some(row) = self.balancing.old_sendings.get(cluster).cloned() else { return };
         let is_dropped =
             |node: &&Name| row.sent.as_ref().is_some_and(|sent| !sent.members.contains_key(*node));
         for node in row.listed.iter().filter(is_dropped) {
             if self.machine(node).is_some_and(|machine| machine.stage == MachineStage::Leaving) {
-                self.scaling.change_host(node, |host| host.leaving.unlisted_at = Some(now));
+                self.balancing.change_host(node, |host| host.leaving.unlisted_at = Some(now));
             }
         }
     }
 
     fn change_balancing(&mut self, cluster: &Name, change: impl FnOnce(&mut Balancing)) {
-        let mut row = self.scaling.balancing.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+        let mut row = self.balancing.old_sendings.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
         change(&mut row);
-        self.scaling.balancing.insert(cluster.clone(), row);
+        self.balancing.old_sendings.insert(cluster.clone(), row);
         self.notify(Notice::Scaling(cluster.clone()));
     }
 }

@@ -1,0 +1,131 @@
+//! The stored row of a host. It decides whether the host serves, so it also has the host's installed releases and its progress while
+//! it leaves. The topics `releases` and `scaling` write those fields.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::drains::{BatchMembership, Stranding};
+use rscaler_command::Attachment;
+use rscaler_model::health::{HealthGate, HealthNotes};
+use rscaler_model::{Application, Elapsed, Name, RunId, Timestamp, level, stored};
+
+/// The stored service state of a host: its health, its releases, and its registration in load balancers.
+#[stored(fields = 7)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Host {
+    /// Used only if the host has no machine. Otherwise the machine's row has this state.
+    pub(crate) application: Application,
+    /// Why it needs a healthy reading before it serves, and since when.
+    pub(crate) health_gate: Option<(HealthGate, Timestamp)>,
+    /// The installed release of each job.
+    pub(crate) releases: BTreeMap<Name, HostRelease>,
+    /// Set if it has missed a release, and does not serve until it has that.
+    pub(crate) backlog: Option<Backlog>,
+    pub(crate) attachment: Attachment,
+    /// When its provider announced that it takes the machine back.
+    pub(crate) notice: Option<Timestamp>,
+    pub(crate) leaving: Leaving,
+    #[since(level::ROLLOUTS)]
+    pub(crate) turn: Option<BatchMembership>,
+    #[since(level::ROLLOUTS)]
+    pub(crate) stranding: Option<Stranding>,
+    #[since(level::PLANS)]
+    pub(crate) notes: HealthNotes,
+    /// The address that the provider of its machine listed last. It is stored once the host is edited.
+    #[since(level::PLANS)]
+    pub(crate) listed_address: Option<String>,
+    #[since(level::PLANS)]
+    pub(crate) install_failure: Option<InstallFailure>,
+    /// The last run of a release that found it out of service.
+    #[since(level::PLANS)]
+    pub(crate) absent_before: Option<RunId>,
+    /// The SSH keys that a person has deleted. They identify the machine that has the host's releases, and are kept until the host has keys
+    /// again.
+    #[since(level::PLANS)]
+    pub(crate) forgotten_keys: Vec<String>,
+    /// Set from when all its SSH keys are replaced until it is known which releases it has.
+    #[since(level::PLANS)]
+    pub(crate) key_change: Option<KeyChange>,
+    /// What the planner remembers about it. `apply` never decodes this.
+    #[since(level::GUARD)]
+    pub(crate) record: Vec<u8>,
+}
+
+/// What is known about the work of a node that is being removed.
+#[stored(fields = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Leaving {
+    /// When its balancers stopped sending it work.
+    pub(crate) unlisted_at: Option<Timestamp>,
+    /// The time of its last sample that showed work.
+    pub(crate) busy_at: Option<Timestamp>,
+    /// Whether it has been shown to be idle, or a person has said so.
+    pub(crate) is_idle: bool,
+}
+
+/// The release of one job that is installed on a host.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct HostRelease {
+    /// The run of the release, also if the node has caught up in another one.
+    pub run: RunId,
+    /// Its values and its ref, in words.
+    pub values: String,
+    /// False if not all steps have succeeded on the node.
+    pub is_whole: bool,
+    #[since(rscaler_model::level::PLANS)]
+    pub(crate) unconfirmed: Option<Unconfirmed>,
+}
+
+/// Keeps a host out of service until it has the releases of its cluster.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Backlog {
+    /// Why the last attempt to install a release on the host failed.
+    pub(crate) failure: Option<String>,
+    pub(crate) failures: u32,
+    pub(crate) not_before: Elapsed,
+}
+
+/// Why a host may have another release than the recorded one.
+#[stored(variants = 5)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum Unconfirmed {
+    /// This open run has begun to change the host.
+    Changing(RunId),
+    /// A step of this run with `when: failed` or `when: cancelled` has worked on the host.
+    RolledBack(RunId),
+    /// The record is from a backup.
+    Restored,
+    /// The host has other keys, or has shown none at its new address. So it may be another machine.
+    KeyChanged,
+    /// The host has got its name during this run, which may have changed it under another one.
+    Joined(RunId),
+    /// This run has given the host another file, project version or result than the release had.
+    #[since(rscaler_model::level::RECORDS)]
+    OtherInput(RunId),
+    /// This rollback has skipped a step on the host, although the step has no `on_rollback`.
+    #[since(rscaler_model::level::RECORDS)]
+    SkippedStep(RunId),
+}
+
+/// Why a host has not got a release. It is kept until the planner has decided what follows.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct InstallFailure {
+    pub(crate) reason: String,
+    pub(crate) was_unreachable: bool,
+}
+
+/// The replacement of all keys of a host.
+#[stored(fields = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct KeyChange {
+    pub(crate) at: Timestamp,
+    /// Whether the last reading with the old keys has succeeded.
+    pub(crate) was_reached: bool,
+    /// The time of the last sample with the old keys. The reading that meets a new key begins before `at`.
+    pub(crate) read_until: Option<Timestamp>,
+}
