@@ -4,7 +4,7 @@
 
 #[cfg(test)]
 mod host_history_test;
-mod memberships;
+mod stays;
 
 use std::cell::LazyCell;
 use std::cmp::Reverse;
@@ -17,7 +17,7 @@ use rscaler_model::{
     TaskId, TaskState, Timestamp, short_line, step_title,
 };
 
-pub use self::memberships::{Stay, Stays};
+pub use self::stays::{Stay, Stays};
 use crate::State;
 use crate::history::subjects::only_cluster;
 use crate::task_facts::{checkpoint, failed_hosts};

@@ -1,4 +1,4 @@
-//! What Alertmanagers were told about the incidents of triggers. An Alertmanager keeps alerts only in memory and for a few minutes,
+//! The alerts that were sent to Alertmanagers for each conversation. An Alertmanager keeps alerts only in memory and for a few minutes,
 //! so a peer sends them again and again. That needs no run and no entry of the log: it reads these rows.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,7 +40,7 @@ pub struct Announcement {
 pub struct Resending {
     /// The action as it is now.
     pub action: Arc<Action>,
-    /// The newest incident of each trigger that it has told of.
+    /// For each trigger, the newest conversation that the action has announced.
     pub announcements: Vec<Arc<Announcement>>,
 }
 
@@ -81,13 +81,14 @@ impl State {
         }
     }
 
-    /// Takes over an incident that an Alertmanager was told of by an earlier release, which sent none of the trigger's labels.
-    pub(crate) fn adopt_conversation(&mut self, trigger: &Name, incident: &Conversation) {
+    /// Takes over a conversation that an earlier release has announced. That release sent none of the trigger's labels.
+    pub(crate) fn adopt_conversation(&mut self, trigger: &Name, conversation: &Conversation) {
         let source = (Kind::Trigger, trigger.clone());
-        let mut message = Notification::new(source, incident.cluster.clone(), Status::Firing, incident.id);
+        let mut message =
+            Notification::new(source, conversation.cluster.clone(), Status::Firing, conversation.id);
         if !self.tracks_deliveries()
             || self.messages.announcements.contains(&key_of(&message))
-            || !incident.receivers.iter().any(|name| self.alertmanager(name).is_some())
+            || !conversation.receivers.iter().any(|name| self.alertmanager(name).is_some())
         {
             return;
         }
@@ -97,7 +98,7 @@ impl State {
                 message.details.push(alert.detail.clone());
             }
         }
-        self.keep_announcement(message, &incident.receivers, BTreeMap::new());
+        self.keep_announcement(message, &conversation.receivers, BTreeMap::new());
     }
 
     /// Stores an announcement if one of its receivers is an Alertmanager. `labels` is used only if the incident is new.
@@ -203,7 +204,7 @@ impl State {
         Some(AnnouncedAlert { alert, since: row.detail.at, ended: series.ended, is_of_expression })
     }
 
-    /// What Alertmanagers were told about the incident of a message about a trigger.
+    /// The announcement of the conversation that a trigger's message belongs to.
     pub fn announcement_of(&self, message: &Notification) -> Option<&Arc<Announcement>> {
         self.messages.announcements.get(&key_of(message))
     }

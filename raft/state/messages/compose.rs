@@ -1,9 +1,9 @@
-//! Composes the message of a trigger for each of its receivers. `alerts` decides when one is due, and `notifications` sends it.
+//! Composes the message of a trigger for each of its receivers. `alerts` decides when one is due, and `send` sends it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::alerts::{AlertRow, Alerting, Phase, Seen};
-use super::conversation::{Conversation, Reminder, Thread};
+use super::conversation::{Conversation, Reminder};
 use super::{detached, unsent, versioned};
 use crate::text::{DETAIL_BYTES_MAX, in_words, shorten};
 use crate::triggers::built_in::{ALERT_UNTOLD, RECEIVER_LABEL, TRIGGER_LABEL};
@@ -37,8 +37,8 @@ impl Mention {
     }
 }
 
-/// A message for one receiver.
-pub(super) struct ComposedMessage {
+/// The next message of one thread.
+pub(super) struct ThreadMessage {
     thread: ThreadId,
     message: Notification,
     listed: Option<RunAlerts>,
@@ -201,7 +201,7 @@ impl State {
         let blank = Notification::new(source, conversation.cluster.clone(), Status::Firing, conversation.id);
         let by_row: BTreeMap<usize, Mention> =
             mentions.iter().map(|mention| (mention.at, *mention)).collect();
-        let mut composed_messages = Vec::new();
+        let mut thread_messages = Vec::new();
         for receiver in present.union(&informed) {
             let mut threads = self.threads_of(receiver, (name, notify), alerts, by_row.keys().copied());
             let known = conversation.keys_known_to(receiver);
@@ -237,8 +237,8 @@ impl State {
                 let (message, mut listed) =
                     self.compose(&Notification { occasion, ..blank.clone() }, &own, alerts, knows);
                 listed.iter_mut().for_each(|listed| listed.key = key);
-                conversation.set_informed(Thread { receiver: receiver.clone(), key }, fires);
-                composed_messages.push(ComposedMessage { thread, message, listed, about });
+                conversation.set_informed(receiver.clone(), key, fires);
+                thread_messages.push(ThreadMessage { thread, message, listed, about });
             }
         }
         let (whole, _) = self.compose(&Notification { occasion, ..blank }, &mentions, alerts, !is_first);
@@ -246,10 +246,10 @@ impl State {
         row.news_since = None;
         self.announce(
             &whole,
-            &composed_messages.iter().map(|composed| composed.thread.receiver.clone()).collect(),
+            &thread_messages.iter().map(|composed| composed.thread.receiver.clone()).collect(),
         );
-        self.note_not_notified(name, &mentions, &composed_messages, alerts);
-        for composed in composed_messages {
+        self.note_not_notified(name, &mentions, &thread_messages, alerts);
+        for composed in thread_messages {
             self.post_message(composed, alerts);
         }
         self.notify(Notice::Trigger(name.clone()));
@@ -285,7 +285,7 @@ impl State {
                 let (message, listed) = self.compose(&blank, &mentions, alerts, true);
                 let listed = listed.map(|listed| RunAlerts { key, ..listed });
                 let thread = ThreadId { trigger: name.clone(), receiver: receiver.clone(), key };
-                self.post_message(ComposedMessage { thread, message, listed, about }, alerts);
+                self.post_message(ThreadMessage { thread, message, listed, about }, alerts);
             }
         }
     }
@@ -299,7 +299,7 @@ impl State {
 
     fn post_message(
         &mut self,
-        ComposedMessage { thread, message, listed, about }: ComposedMessage,
+        ThreadMessage { thread, message, listed, about }: ThreadMessage,
         alerts: &[Seen],
     ) {
         let title = message.title();

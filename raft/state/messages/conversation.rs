@@ -1,4 +1,4 @@
-//! What the receivers of a trigger are to know, from its first message until the one that says that nothing fires any more.
+//! The conversation of a trigger: which of its threads have reported a firing, and so still need a recovery.
 //!
 //! Chat and mail get one thread for the whole trigger. A pager gets one for each group of incidents that began together.
 
@@ -28,13 +28,6 @@ pub(crate) struct Conversation {
     /// The pagers whose last message under another key said that it fires, each with that key.
     #[since(INCIDENTS)]
     pub(crate) pages: BTreeSet<(Name, u64)>,
-}
-
-/// A sequence of messages to one receiver, in which each message replaces the earlier ones.
-pub(super) struct Thread {
-    pub(super) receiver: Name,
-    /// See [`rscaler_model::Paging::key`].
-    pub(super) key: u64,
 }
 
 /// Why a message is due although nothing has changed.
@@ -85,7 +78,8 @@ impl Conversation {
         self.receivers.contains(receiver).then_some(0).into_iter().chain(pages).collect()
     }
 
-    pub(super) fn set_informed(&mut self, Thread { receiver, key }: Thread, fires: bool) {
+    /// Records whether the last message in the thread with this receiver and key reported a firing.
+    pub(super) fn set_informed(&mut self, receiver: Name, key: u64, fires: bool) {
         match (key, fires) {
             (0, true) => self.receivers.insert(receiver),
             (0, false) => self.receivers.remove(&receiver),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::check::{self, Check};
 use super::deliveries::is_failure;
-use super::notifications::Line;
+use super::send::Line;
 use super::{unsent, versioned};
 use crate::State;
 use rscaler_decide::observed_deliveries::{Content, Outage, QueuedMessage, Receiver, UnsentThread};

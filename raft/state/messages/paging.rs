@@ -1,11 +1,11 @@
-//! Ties the alerts of a trigger to their incidents: which are due for a reminder, who was told, and when one is over.
+//! Ties the alerts of a trigger to their incidents: which are due for a reminder, who was notified, and when one is over.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::alerts::{AlertRow, Phase, Seen};
-use super::compose::{ComposedMessage, Mention, plain_alert};
+use super::compose::{Mention, ThreadMessage, plain_alert};
 use super::conversation::{Conversation, Reminder};
 use super::{check, versioned};
 use crate::incidents::{Place, server_of};
@@ -258,11 +258,11 @@ impl State {
         &mut self,
         name: &Name,
         mentions: &[Mention],
-        composed_messages: &[ComposedMessage],
+        thread_messages: &[ThreadMessage],
         alerts: &[Seen],
     ) {
         let told: BTreeSet<usize> =
-            composed_messages.iter().flat_map(|composed| &composed.about).copied().collect();
+            thread_messages.iter().flat_map(|composed| &composed.about).copied().collect();
         let has_receivers = self
             .trigger(name)
             .is_some_and(|trigger| !self.receivers(trigger.notify.to.as_deref()).is_empty());

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::deliveries::is_failure;
-use super::notifications::line_of;
+use super::send::line_of;
 use super::{unsent, versioned};
 use crate::State;
 use rscaler_command::EndingResult;

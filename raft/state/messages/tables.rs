@@ -9,8 +9,8 @@ use super::alerts::{AlertRow, Alerting};
 use super::announcements::Announcement;
 use super::deliveries::Refusal;
 use super::gathered::Failures;
-use super::notifications::Line;
 use super::receivers::ReceiverRecord;
+use super::send::Line;
 use super::unsent::Unsent;
 use crate::macros::tables::tables;
 use crate::storage::prefix;
@@ -18,7 +18,7 @@ use crate::storage::table::Table;
 
 tables! {
     stored {
-        /// What the messages of each trigger have said about its alerts.
+        /// What the messages of each trigger have reported about its alerts.
         alerts: Table<(Name, Option<Name>), AlertRow> = Table::new(prefix::ALERTS),
         /// Triggers that have alerts.
         alerting: Table<Name, Alerting> = Table::new(prefix::ALERTING),
@@ -29,7 +29,7 @@ tables! {
         gathered: Table<(Name, String), Failures> = Table::new(prefix::GATHERED),
         /// Actions whose last message was not accepted.
         refusals: Table<Name, Refusal> = Table::new(prefix::REFUSALS),
-        /// What Alertmanagers were told, by trigger and incident.
+        /// What was sent to Alertmanagers, by trigger and conversation.
         announcements: Table<(Name, u64), Announcement> = Table::new(prefix::ANNOUNCEMENTS),
         /// Threads whose latest message was not accepted, and has no run.
         unsent: Table<ThreadId, Unsent> = Table::sized(prefix::UNSENT_THREADS, 192),

@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::check::{self, Check};
-use super::{notifications, receivers, schedules, undelivered, versioned};
+use super::{receivers, schedules, send, undelivered, versioned};
 use crate::State;
 use crate::storage::table::RowKey;
 use rscaler_command::plans::{DeliveryChange, ThreadId};
@@ -37,7 +37,7 @@ const WAIT_AFTER_RESTORE: Duration = Duration::from_secs(180);
 pub(crate) struct Unsent {
     /// When it became unsent, or was requested. After a restore this is in the future, and the thread waits until then.
     pub(crate) since: Elapsed,
-    /// Whether the next look at the trigger's alerts should compose a message.
+    /// Whether the next review of the trigger's alerts should compose a message.
     pub(crate) is_requested: bool,
     /// `None` if the thread fires. That message is composed anew, with the present values.
     pub(crate) composed: Option<Composed>,
@@ -157,7 +157,7 @@ pub(super) fn send_or_keep(
         state.messages.unsent.remove(&thread);
     }
     if queue_of(state, &thread).is_none_or(|runs| runs.len() < QUEUED_MAX) {
-        let waiting_max = notifications::waiting_max(state, receiver);
+        let waiting_max = send::waiting_max(state, receiver);
         if let Some(run) = state.send_to(receiver, Arc::clone(&message), listed.clone(), waiting_max) {
             return Some(run);
         }
@@ -321,7 +321,7 @@ pub(crate) fn apply(state: &mut State, change: &DeliveryChange) {
 /// get new runs at once. Then only the latest state is sent anew.
 fn queue_to_restart(state: &State, first: RunId) -> Option<(Name, Vec<Arc<Run>>)> {
     let head = waiting_run(state, first)?;
-    let line = notifications::line_of(head)?;
+    let line = send::line_of(head)?;
     let (_, receiver) = &line;
     let is_edited = state.object(Kind::Action, receiver)?.meta.updated > head.created;
     if !is_edited || !check::reader_of(state, receiver).is_program() {

@@ -8,7 +8,7 @@ use rscaler_model::{Cause, TaskId};
 use super::{is_over, reader_of};
 use crate::State;
 use crate::messages::causes::Reachability;
-use crate::messages::notifications::line_of;
+use crate::messages::send::line_of;
 
 /// The longest pause between two attempts at a message that is probably outdated.
 const DOUBT_MAX: Duration = Duration::from_secs(180);

@@ -6,8 +6,8 @@ mod causes;
 use std::time::Duration;
 
 use super::alerts::Alerting;
-use super::conversation::{Conversation, Thread};
-use super::notifications::WAITING_MAX;
+use super::conversation::Conversation;
+use super::send::WAITING_MAX;
 use super::versioned::{Rules, TODAY};
 use super::{check, receivers, unsent};
 use crate::State;
@@ -102,7 +102,7 @@ fn keep_key_open(state: &mut State, run: &Run) {
     let conversation = row
         .conversation
         .get_or_insert_with(|| Conversation::new(message.cluster.clone(), state.globals.clock));
-    conversation.set_informed(Thread { receiver, key }, true);
+    conversation.set_informed(receiver, key, true);
     // The row goes as soon as it has no alerts, so this can't wait for further news.
     row.news_since = Some(Elapsed(0));
     row.next_look = Elapsed(0);
