@@ -21,7 +21,7 @@ const RECOVERY_KEPT: Duration = Duration::from_secs(300);
 /// with an end time a year ahead.
 const UNDELIVERED_RECOVERY_KEPT: Duration = Duration::from_secs(24 * 3600);
 
-/// An incident that an Alertmanager knows of.
+/// What was last sent to Alertmanagers about one conversation of a trigger.
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Announcement {
@@ -214,8 +214,9 @@ impl State {
     pub(crate) fn announcements_without_sender(&self) -> impl Iterator<Item = (&Name, Timestamp, String)> {
         let rows = self.messages.announcements.iter().map(|(_, row)| row);
         rows.filter(|row| row.message.status == Status::Firing && self.is_current(row)).flat_map(move |row| {
-            let unsent =
-                move |name| Some((name, row.at, self.sender_of(name, self.alertmanager(name)?).err()?));
+            let unsent = move |name| {
+                Some((name, row.at, self.sender_of(name, self.alertmanager(name)?).err()?.to_string()))
+            };
             row.receivers.iter().filter_map(unsent)
         })
     }

@@ -45,6 +45,15 @@ pub(super) fn is_failure(state: TaskState) -> bool {
     matches!(state, TaskState::Failed | TaskState::TimedOut)
 }
 
+/// Why no peer can send the messages of a receiver.
+#[derive(PartialEq, Eq, Debug, thiserror::Error)]
+pub(crate) enum NoSender {
+    #[error("no peer takes work")]
+    NoWorkingPeer,
+    #[error("no peer that takes work has the label `{}`", .0.join("`, `"))]
+    NoPeerWithLabels(Vec<String>),
+}
+
 impl State {
     /// Whether executors may end with [`EndingResult::Refused`] or [`EndingResult::Postponed`], and alerts are sent again.
     /// True once all peers know this.
@@ -143,16 +152,15 @@ impl State {
     }
 
     /// The best peer that takes work and has the `peer_labels` of the action `name`, or why there is none.
-    pub(crate) fn sender_of(&self, name: &Name, action: &Action) -> Result<PeerId, String> {
+    pub(crate) fn sender_of(&self, name: &Name, action: &Action) -> Result<PeerId, NoSender> {
         let sessions = self.working_sessions();
         let needs = Needs::from_iter(action.peer_labels.iter().cloned());
         let peers = able(&sessions, |(_, session)| &session.capabilities, &needs);
         receivers::best_sender(self, name, peers.iter().map(|one| one.0)).ok_or_else(|| {
-            match needs.is_empty() {
-                true => "no peer takes work".to_string(),
-                false => {
-                    format!("no peer that takes work has the label `{}`", Vec::from_iter(needs).join("`, `"))
-                }
+            if needs.is_empty() {
+                NoSender::NoWorkingPeer
+            } else {
+                NoSender::NoPeerWithLabels(Vec::from_iter(needs))
             }
         })
     }
@@ -196,7 +204,8 @@ impl State {
             };
             let first = DeliveryTrouble { since: run.created, reason: String::new(), run: None, waiting: 0 };
             let trouble = troubles.entry(receiver.clone()).or_insert(first);
-            (trouble.reason, trouble.run) = (reason, Some(run.id));
+            trouble.reason = reason.to_string();
+            trouble.run = Some(run.id);
             trouble.waiting += u32::from(!task.history.iter().any(|one| is_failure(one.state)));
         }
         for (receiver, since, reason) in self.announcements_without_sender() {

@@ -64,8 +64,8 @@ pub(crate) fn object(
         Spec::Cluster(cluster) => service::check_cluster(draft, name, cluster, &mut errors),
         Spec::Node(node) => node::check(draft, name, node, &mut errors),
         Spec::SshProfile(profile) if profile.jump.is_some() => {
-            if let Err(why) = follow_jumps(draft, None, name) {
-                errors.fail("/jump", why);
+            if let Err(error) = follow_jumps(draft, None, name) {
+                errors.fail("/jump", error.to_string());
             }
         }
         Spec::Trigger(trigger) => {
@@ -98,24 +98,35 @@ pub(crate) fn object(
     all.extend(found.map(|(pointer, detail)| FieldError { document, pointer, detail }));
 }
 
+/// Why the jump hosts of an SSH profile can't be used.
+#[derive(Debug, thiserror::Error)]
+enum JumpError {
+    #[error("its jump hosts form a loop at node `{0}`")]
+    Loop(Name),
+    #[error("more than {JUMPS_MAX} jumps")]
+    TooMany,
+    #[error("node `{0}`, through which it jumps, has no ssh_profile")]
+    NoProfile(Name),
+}
+
 /// Follows the jump hosts of a profile to the last one. Returns an error if they form a loop or if there are too many.
-fn follow_jumps(draft: &Draft<'_>, from: Option<&Name>, profile: &Name) -> Result<(), String> {
+fn follow_jumps(draft: &Draft<'_>, from: Option<&Name>, profile: &Name) -> Result<(), JumpError> {
     let mut path: Vec<Name> = from.into_iter().cloned().collect();
     let mut profile = profile.clone();
     loop {
         let Some(Spec::SshProfile(found)) = draft.spec(Kind::SshProfile, &profile) else { return Ok(()) };
         let Some(jump) = found.jump.clone() else { return Ok(()) };
         if path.contains(&jump) {
-            return Err(format!("its jump hosts form a loop at node `{jump}`"));
+            return Err(JumpError::Loop(jump));
         }
         path.push(jump.clone());
         if path.len() > JUMPS_MAX {
-            return Err(format!("more than {JUMPS_MAX} jumps"));
+            return Err(JumpError::TooMany);
         }
         match draft.spec(Kind::Node, &jump) {
             Some(Spec::Node(node)) => match &node.ssh_profile {
                 Some(next) => profile = next.clone(),
-                None => return Err(format!("node `{jump}`, through which it jumps, has no ssh_profile")),
+                None => return Err(JumpError::NoProfile(jump)),
             },
             _ => return Ok(()),
         }

@@ -278,7 +278,7 @@ impl State {
         let target = self.present_target(&run, index);
         let targets = match self.targets(action, &target, &run) {
             Ok(targets) => targets,
-            Err(why) => return self.fail_step(id, index, &why),
+            Err(error) => return self.fail_step(id, index, &error.to_string()),
         };
         let left_out = self.left_out_of(action, &target, &run, index);
         if self.waits_for_slots(&run, index, targets.len()) {

@@ -3,19 +3,47 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use super::jobs::narrowing::NONE_LEFT;
 use super::versioned;
 use crate::{State, task_facts};
 use rscaler_model::frozen::task_text;
 use rscaler_model::holds::TriggerHold;
 use rscaler_model::{
     Action, ActionKind, Cause, DeployPart, Kind, LeftOut, LeftOutFor, MachineStage, Name, NodeSelector,
-    Order, Run, RunId, RunStep, StepPart, Target, Task, TaskFailure, TaskId, TaskState,
+    Order, Rollout, Run, RunId, RunStep, StepPart, Target, Task, TaskFailure, TaskId, TaskState,
 };
 use rscaler_util::encodings::Missing;
 
 /// The most nodes that a run names as left out.
 pub(super) const LEFT_OUT_MAX: usize = 100;
+
+/// Why a step has no nodes to run on. The texts are stored in runs.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TargetError {
+    #[error("it needs a target: {0}")]
+    ActionNeedsTarget(String),
+    #[error("`{field}` of its action would not hold. {advice}")]
+    FieldWithoutEffect { field: &'static str, advice: &'static str },
+    #[error("the start has left out all its hosts")]
+    AllLeftOut,
+    #[error("the run has no cluster")]
+    NoCluster,
+    #[error("no node is given, and the step acts on the run's node")]
+    NoNode,
+    #[error("cluster `{cluster}` has no nodes{}", but_cordoned(cordoned.as_ref()))]
+    EmptyCluster { cluster: Name, cordoned: Option<Name> },
+    #[error("cluster `{0}` has no other nodes")]
+    NoOtherNodes(Name),
+    #[error("there are no {selector}{}", but_cordoned(cordoned.as_ref()))]
+    NoneSelected { selector: Box<NodeSelector>, cordoned: Option<Name> },
+    #[error("the step that should add a node has added none")]
+    NoneAdded,
+    #[error("{}", Missing { kind: "node", name })]
+    MissingNode { name: Name },
+    #[error("a command needs a node or a cluster to run on")]
+    Nowhere,
+    #[error("a job goes through at most {} hosts: narrow its start", Rollout::HOSTS_MAX)]
+    TooManyHosts,
+}
 
 impl State {
     /// The target of the step at `index`. In a rollout, that is the hosts of the batch.
@@ -33,7 +61,7 @@ impl State {
         action: &Action,
         target: &Target,
         run: &Run,
-    ) -> Result<Vec<Option<Name>>, String> {
+    ) -> Result<Vec<Option<Name>>, TargetError> {
         let content = action.kind.content();
         let has_script = matches!(content.type_name(), "ansible" | "fabric" | "puppet");
         if has_script && versioned::asks_for_test(self, target, run) {
@@ -50,21 +78,21 @@ impl State {
         action: &Action,
         target: &Target,
         run: &Run,
-    ) -> Result<Vec<Name>, String> {
+    ) -> Result<Vec<Name>, TargetError> {
         let content = action.kind.content();
         match target {
             _ if !content.needs_node() => return Ok(Vec::new()),
             Target::Named(node) if content.makes_node() => return Ok(vec![node.clone()]),
             Target::Script if let Some(why) = action.why_needs_target() => {
-                return Err(format!("it needs a target: {why}"));
+                return Err(TargetError::ActionNeedsTarget(why.to_string()));
             }
             _ => {}
         }
         let mut nodes = self.nodes_at(target, run)?;
         if nodes.len() > 1
-            && let Some((field, why)) = versioned::refused_field(self, action, run)
+            && let Some((field, advice)) = versioned::refused_field(self, action, run)
         {
-            return Err(format!("`{field}` of its action would not hold. {why}"));
+            return Err(TargetError::FieldWithoutEffect { field, advice });
         }
         self.sort(&mut nodes, &action.spread.order);
         Ok(nodes)
@@ -215,7 +243,8 @@ impl State {
         }
         let run = self.run(task.run).ok_or("its run was deleted")?;
         let step = run.steps.get(task.step as usize).ok_or("its run has no such step")?;
-        let mut nodes = self.nodes_at(&self.present_target(run, task.step), run)?;
+        let target = self.present_target(run, task.step);
+        let mut nodes = self.nodes_at(&target, run).map_err(|error| error.to_string())?;
         if let Some(action) = self.plan(&step.plan) {
             self.sort(&mut nodes, &action.spread.order);
         }
@@ -231,10 +260,10 @@ impl State {
     }
 
     /// Returns the host that was added by the run's most recent step that adds one. Returns `None` if no such step has started.
-    fn node_added_in(&self, run: &Run) -> Option<Result<Name, String>> {
+    fn node_added_in(&self, run: &Run) -> Option<Result<Name, TargetError>> {
         let step = run.steps.iter().rev().find(|step| self.step_has_node_to_add(step))?;
         let added = self.tasks.by_id().get(&step.tasks.first).and_then(|task| task.added_node.clone());
-        Some(added.ok_or("the step that should add a node has added none".to_string()))
+        Some(added.ok_or(TargetError::NoneAdded))
     }
 
     /// Whether a step adds a node and has its task. Such a step has a single task.
@@ -248,10 +277,10 @@ impl State {
     }
 
     /// The nodes that a target stands for in a run.
-    pub(crate) fn nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, String> {
+    pub(crate) fn nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, TargetError> {
         let mut nodes = self.all_nodes_at(target, run)?;
         nodes.retain(self.start_filter(run, target));
-        if nodes.is_empty() && *target != Target::Script { Err(NONE_LEFT.to_string()) } else { Ok(nodes) }
+        if nodes.is_empty() && *target != Target::Script { Err(TargetError::AllLeftOut) } else { Ok(nodes) }
     }
 
     /// Whether a target can be resolved, but the start of the run has left out all its nodes.
@@ -261,7 +290,7 @@ impl State {
     }
 
     /// Returns the hosts of a target before the host filter of the start request is applied.
-    fn all_nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, String> {
+    fn all_nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, TargetError> {
         let scope = &run.scope;
         match target {
             Target::Cluster => {
@@ -270,7 +299,10 @@ impl State {
                     self.nodes_of(cluster).filter(|node| self.is_in_run(run, node)).cloned().collect();
                 if nodes.is_empty() {
                     let cordoned = self.nodes_of(cluster).find(|node| self.cordon(node).is_some());
-                    return Err(format!("cluster `{cluster}` has no nodes{}", but_cordoned(cordoned)));
+                    return Err(TargetError::EmptyCluster {
+                        cluster: cluster.clone(),
+                        cordoned: cordoned.cloned(),
+                    });
                 }
                 Ok(nodes)
             }
@@ -278,7 +310,7 @@ impl State {
                 let mut nodes = self.all_nodes_at(&Target::Cluster, run)?;
                 nodes.retain(|node| Some(node) != scope.node.as_ref());
                 if nodes.is_empty() {
-                    Err(format!("cluster `{}` has no other nodes", cluster_of(run)?))
+                    Err(TargetError::NoOtherNodes(cluster_of(run)?.clone()))
                 } else {
                     Ok(nodes)
                 }
@@ -290,7 +322,10 @@ impl State {
                 });
                 if nodes.is_empty() {
                     let cordoned = self.select_among(selector, |node| self.cordon(node).is_some());
-                    return Err(format!("there are no {selector}{}", but_cordoned(cordoned.first())));
+                    return Err(TargetError::NoneSelected {
+                        selector: Box::new(selector.clone()),
+                        cordoned: cordoned.into_iter().next(),
+                    });
                 }
                 Ok(nodes)
             }
@@ -300,14 +335,13 @@ impl State {
                     return Ok(vec![self.existing_node_name(&added?)?]);
                 }
                 let cluster = cluster_of(run)?;
-                let last = self.newest_node_of(cluster);
-                last.map(|name| vec![name.clone()]).ok_or(format!("cluster `{cluster}` has no nodes"))
+                match self.newest_node_of(cluster) {
+                    Some(last) => Ok(vec![last.clone()]),
+                    None => Err(TargetError::EmptyCluster { cluster: cluster.clone(), cordoned: None }),
+                }
             }
             Target::Node | Target::FiringNode => {
-                let node = scope
-                    .node
-                    .as_ref()
-                    .ok_or("no node is given, and the step acts on the run's node".to_string())?;
+                let node = scope.node.as_ref().ok_or(TargetError::NoNode)?;
                 Ok(vec![self.existing_node_name(node)?])
             }
             Target::Named(name) => Ok(vec![self.existing_node_name(name)?]),
@@ -317,14 +351,14 @@ impl State {
                 distinct.into_iter().map(|name| self.existing_node_name(name)).collect()
             }
             Target::Script => Ok(Vec::new()),
-            Target::Nowhere | Target::Job => Err("a command needs a node or a cluster to run on".to_string()),
+            Target::Nowhere | Target::Job => Err(TargetError::Nowhere),
         }
     }
 
-    fn existing_node_name(&self, name: &Name) -> Result<Name, String> {
+    fn existing_node_name(&self, name: &Name) -> Result<Name, TargetError> {
         match self.node(name) {
             Some(_) => Ok(name.clone()),
-            None => Err(Missing { kind: "node", name }.to_string()),
+            None => Err(TargetError::MissingNode { name: name.clone() }),
         }
     }
 
@@ -342,7 +376,7 @@ impl State {
         }
     }
 
-    /// Tells whether a selector chooses a host, in service or not.
+    /// Returns a test of whether a selector chooses a host, in service or not.
     pub(crate) fn host_filter<'a>(&'a self, selector: &'a NodeSelector) -> impl Fn(&Name) -> bool + use<'a> {
         let is_named = selector.name_filter();
         move |host| {
@@ -359,7 +393,7 @@ impl State {
         self.object(Kind::Node, node).is_some_and(|node| selector.labels.matches(&node.meta.labels))
     }
 
-    /// How many nodes have to be looked at for a target, besides those that get a task.
+    /// How many nodes have to be searched for a target, besides those that get a task.
     pub(crate) fn nodes_searched_for(&self, target: &Target) -> usize {
         let Target::Selected(selector) = target else { return 0 };
         match &selector.cluster {
@@ -392,8 +426,8 @@ impl State {
     }
 }
 
-fn cluster_of(run: &Run) -> Result<&Name, String> {
-    run.scope.cluster.as_ref().ok_or_else(|| "the run has no cluster".to_string())
+fn cluster_of(run: &Run) -> Result<&Name, TargetError> {
+    run.scope.cluster.as_ref().ok_or(TargetError::NoCluster)
 }
 
 fn but_cordoned(node: Option<&Name>) -> String {

@@ -9,9 +9,9 @@ const JVMS_MAX: usize = 64;
 pub(super) fn check(draft: &Draft<'_>, name: &Name, node: &Node, errors: &mut ValidationErrors) {
     check_jvms(draft, node, errors);
     if let Some(profile) = &node.ssh_profile
-        && let Err(why) = follow_jumps(draft, Some(name), profile)
+        && let Err(error) = follow_jumps(draft, Some(name), profile)
     {
-        errors.fail("/ssh_profile", why);
+        errors.fail("/ssh_profile", error.to_string());
     }
 }
 

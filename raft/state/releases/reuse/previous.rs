@@ -3,13 +3,38 @@
 use std::sync::Arc;
 
 use rscaler_command::Rejection;
-use rscaler_model::{Name, Run, RunState, SourceKind, Stop};
+use rscaler_model::{Name, Run, RunId, RunState, SourceKind, Stop};
 
 use crate::balancing::host::Unconfirmed;
 use crate::release_source::is_rollback;
 use crate::releases::{self, HistoryEntry, ReleaseStatus, inputs, installed};
 use crate::runs::waiting::only_waits;
 use crate::{Release, State};
+
+/// Why a person has to choose the release for a rollback.
+#[derive(Debug, thiserror::Error)]
+enum NoPrevious {
+    #[error("run {run} is rolling cluster `{cluster}` back already")]
+    AlreadyRollingBack { run: RunId, cluster: Name },
+    #[error("the job of the latest release has no earlier one")]
+    NoEarlierRelease,
+    #[error("the hosts may have got further releases after the backup that was restored")]
+    Restored,
+    #[error(
+        "the last rollback, run {0}, was stopped because it failed on working hosts, and another try may break more"
+    )]
+    LastRollbackFailed(RunId),
+    #[error("the hosts have the oldest version of the job that the history knows")]
+    AtOldest,
+    #[error(
+        "job `{job}` would go back to release {number}, but release {newer} of job `{newer_job}` is newer"
+    )]
+    WouldOverwrite { job: Name, number: u64, newer: u64, newer_job: Name },
+    #[error("the last release is undone already")]
+    AlreadyUndone,
+    #[error("the last release, run {0}, has ended without changing a host")]
+    NothingChanged(RunId),
+}
 
 /// The number of the release that the hosts of a cluster had before their latest change, or before the latest change by the job `only`.
 ///
@@ -31,43 +56,41 @@ pub fn may_overwrite(state: &State, release: &Release, other: &Release) -> bool 
     other.number > release.number && own_jobs.all(|job| *job != other.job)
 }
 
-fn choose(state: &State, cluster: &Name, only: Option<&Name>) -> Result<u64, String> {
+fn choose(state: &State, cluster: &Name, only: Option<&Name>) -> Result<u64, NoPrevious> {
     let mut history = releases::history(state, cluster);
     history.retain(|entry| only.is_none_or(|job| entry.release.job == *job));
     let chosen = state.open_releases(cluster).filter(|run| only.is_none_or(|only| job_of(run) == Some(only)));
     let changes = chosen.filter(|run| is_change(state, cluster, run));
     let open = Vec::from_iter(changes);
     if let Some(run) = open.iter().find(|run| is_rollback(run)) {
-        return Err(format!("run {} is rolling cluster `{cluster}` back already", run.id));
+        return Err(NoPrevious::AlreadyRollingBack { run: run.id, cluster: cluster.clone() });
     }
     let at_work = open.iter().min_by_key(|run| run.id).and_then(|run| job_of(run));
     let job = at_work.or(history.first().map(|newest| &newest.release.job));
     let wanted = job.and_then(|job| releases::wanted(state, cluster, job));
-    let wanted = wanted.ok_or("the job of the latest release has no earlier one")?;
+    let wanted = wanted.ok_or(NoPrevious::NoEarlierRelease)?;
     if is_from_backup(state, cluster, wanted) {
-        return Err("the hosts may have got further releases after the backup that was restored".to_string());
+        return Err(NoPrevious::Restored);
     }
     if let Some(run) = history.first().and_then(|newest| state.run(newest.release.run))
         && is_rollback(run)
         && run.rollout.as_ref().is_some_and(|rollout| rollout.stop == Some(Stop::Failure))
     {
-        return Err(format!(
-            "the last rollback, run {}, was stopped because it failed on working hosts, and another try may break more",
-            run.id
-        ));
+        return Err(NoPrevious::LastRollbackFailed(run.id));
     }
     let previous = if at_work.is_some() || has_changed_host(state, cluster, wanted, &history) {
         wanted
     } else {
         check_is_last_change(state, cluster, only, wanted, &history)?;
-        before(state, wanted, &history)
-            .ok_or("the hosts have the oldest version of the job that the history knows")?
+        before(state, wanted, &history).ok_or(NoPrevious::AtOldest)?
     };
     match accepted(&history).find(|other| may_overwrite(state, previous, other)) {
-        Some(other) => Err(format!(
-            "job `{}` would go back to release {}, but release {} of job `{}` is newer",
-            previous.job, previous.number, other.number, other.job
-        )),
+        Some(other) => Err(NoPrevious::WouldOverwrite {
+            job: previous.job.clone(),
+            number: previous.number,
+            newer: other.number,
+            newer_job: other.job.clone(),
+        }),
         None => Ok(previous.number),
     }
 }
@@ -116,7 +139,7 @@ fn check_is_last_change(
     only: Option<&Name>,
     wanted: &Release,
     history: &[Arc<HistoryEntry>],
-) -> Result<(), String> {
+) -> Result<(), NoPrevious> {
     let mut own = history.iter().filter(|entry| entry.release.job == wanted.job);
     if let Some(newest) = own.next() {
         // A rollback to the release that was wanted anyway has undone an unfinished one.
@@ -125,7 +148,7 @@ fn check_is_last_change(
             && own.find(|entry| entry.status == ReleaseStatus::Accepted).map(|entry| entry.release.number)
                 == target;
         if newest.status != ReleaseStatus::Accepted || has_restored {
-            return Err("the last release is undone already".to_string());
+            return Err(NoPrevious::AlreadyUndone);
         }
     }
     let mut later = state.runs_before(None).take_while(|run| run.id > wanted.run);
@@ -140,7 +163,7 @@ fn check_is_last_change(
             if run.state != RunState::Succeeded
                 && history.iter().all(|entry| entry.release.run != run.id) =>
         {
-            Err(format!("the last release, run {}, has ended without changing a host", run.id))
+            Err(NoPrevious::NothingChanged(run.id))
         }
         _ => Ok(()),
     }

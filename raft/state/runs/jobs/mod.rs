@@ -110,7 +110,7 @@ impl State {
                 previews.push(self.preview_part_of_batch(&run, hosts, step, action));
                 continue;
             }
-            let nodes = self.nodes_of_step(&action, &step.target, &run);
+            let nodes = self.nodes_of_step(&action, &step.target, &run).map_err(|error| error.to_string());
             let hosts = nodes.as_ref().ok().filter(|nodes| step.part != StepPart::Once && !nodes.is_empty());
             let hosts = hosts.map(|hosts| self.most_urgent_first(&run, hosts.clone()));
             let batches =

@@ -8,8 +8,6 @@ use rscaler_command::StartJob;
 use rscaler_model::{Action, Job, Name, NodeSelector, Run, Target, ValidationErrors};
 use rscaler_util::encodings::Missing;
 
-pub(in crate::runs) const NONE_LEFT: &str = "the start has left out all its hosts";
-
 impl State {
     /// Returns a filter that tells whether the start request keeps a host of this target. Name and label filters apply only to the
     /// run's own hosts. A host in another cluster (such as the database), or one that a step names, is left out only by an explicit

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::super::TASKS_MADE_MAX;
 use crate::runs::jobs::placement;
+use crate::runs::targets::TargetError;
 use crate::runs::versioned;
 use crate::{Notice, State};
 use rscaler_model::holds::StepWait;
@@ -33,7 +34,7 @@ impl State {
                 if versioned::hold_batches(self, id, first) {
                     return false;
                 }
-                self.note_failure(id, first, &why);
+                self.note_failure(id, first, &why.to_string());
                 return self.end_batches(id);
             }
         };
@@ -85,7 +86,7 @@ impl State {
     }
 
     /// The hosts whose turn has not come yet. Except in a rollback, they are in the order of their names.
-    fn waiting_hosts(&self, run: &Run, rollout: &Rollout, first: u32) -> Result<Vec<Name>, String> {
+    fn waiting_hosts(&self, run: &Run, rollout: &Rollout, first: u32) -> Result<Vec<Name>, TargetError> {
         let step = &run.steps[first as usize];
         let is_empty_release =
             self.plan(&step.plan).is_some_and(|action| self.lacks_members(run, action, &step.target));
@@ -95,7 +96,7 @@ impl State {
         };
         nodes.retain(|node| !rollout.hosts.contains_key(node));
         if nodes.len() + rollout.hosts.len() > Rollout::HOSTS_MAX {
-            return Err(format!("a job goes through at most {} hosts: narrow its start", Rollout::HOSTS_MAX));
+            return Err(TargetError::TooManyHosts);
         }
         Ok(self.most_urgent_first(run, nodes))
     }
