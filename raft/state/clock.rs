@@ -55,7 +55,7 @@ impl State {
         crate::identity::expire(self);
         crate::ownership::note_judged(self);
         self.set_future_samples_aside(index);
-        self.tend_former_nodes();
+        self.maintain_former_nodes();
         self.expire_samples(index);
         self.delete_some_samples();
         self.delete_some();

@@ -155,10 +155,10 @@ fn rows_of_alerts() -> Vec<Entry> {
     let alert = Arc::new(rscaler_model::testing::alerts::alert());
     let message = rscaler_model::testing::notification();
     let subject = Subject::Result { id: 5, node: None };
-    let told = AlertRow {
+    let reported = AlertRow {
         detail: message.details[0].clone(),
         phase: alerts::Phase::Ok,
-        told: alerts::Phase::Firing,
+        reported: alerts::Phase::Firing,
         has_fired: false,
         is_unwatched: false,
         changes: Vec::new(),
@@ -167,13 +167,13 @@ fn rows_of_alerts() -> Vec<Entry> {
         inhibition: None,
     };
     let detached = crate::messages::detached::Detached { since: Elapsed(1), clear_since: Some(Elapsed(2)) };
-    let detached = AlertRow { detached: Some(detached), ..told.clone() };
+    let detached = AlertRow { detached: Some(detached), ..reported.clone() };
     let inhibition = crate::messages::causes::Inhibition {
         trigger: Some(name("down")),
         node: Some(name("bastion")),
         until: Some(Elapsed(3)),
     };
-    let inhibited = AlertRow { inhibition: Some(inhibition), ..told.clone() };
+    let inhibited = AlertRow { inhibition: Some(inhibition), ..reported.clone() };
     let after_run = rscaler_model::testing::alerts::incident_after_run();
     let [of_check, of_site] = rscaler_model::testing::alerts::incidents_of_checks();
     let [of_expression, of_thresholds] = rscaler_model::testing::alerts::incidents_with_criteria();
@@ -190,7 +190,7 @@ fn rows_of_alerts() -> Vec<Entry> {
     let of_run = RunAlerts::of_repair(Some(name("web01")), Some(Arc::clone(&alert)));
     let times = (Timestamp(1), Timestamp(2));
     let mut all = vec![
-        row("alert-of-series", prefix::ALERTS, (name("hot"), Some(name("r5"))), told),
+        row("alert-of-series", prefix::ALERTS, (name("hot"), Some(name("r5"))), reported),
         row("alert-detached", prefix::ALERTS, (name("hot"), Some(name("d5"))), detached),
         row("alert-inhibited", prefix::ALERTS, (name("hot"), Some(name("r6"))), inhibited),
         row("incident-of-check", prefix::INCIDENTS, 41_u64, of_check),
@@ -490,7 +490,7 @@ pub(crate) fn family() -> Vec<Entry> {
         let alert = AlertRow {
             detail: detail.clone(),
             phase,
-            told: alerts::Phase::Firing,
+            reported: alerts::Phase::Firing,
             has_fired: true,
             is_unwatched: false,
             changes: changes.clone(),
@@ -511,7 +511,7 @@ pub(crate) fn family() -> Vec<Entry> {
         pages: BTreeSet::new(),
     };
     let alerting = Alerting {
-        next_look: Elapsed(5),
+        next_review: Elapsed(5),
         news_since: Some(Elapsed(6)),
         conversation: Some(conversation.clone()),
         edited: None,
@@ -580,7 +580,7 @@ pub(crate) fn family() -> Vec<Entry> {
         cut_before: Some(Timestamp(1)),
         given_way: 300,
         given_way_at: Some(Timestamp(2)),
-        told: [Some(Timestamp(3)), None],
+        recorded_at: [Some(Timestamp(3)), None],
         departures: 17,
     };
     all.push(row("sample-room", prefix::SAMPLE_ROOM, (), room));

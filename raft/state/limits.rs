@@ -302,7 +302,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_told_in_the_largest_unit_that_fits() {
+    fn sizes_are_written_in_the_largest_unit_that_fits() {
         let sizes = [0, 1000, 4096, 5000, 16 << 20, (1 << 20) + KIB].map(size_text);
         assert_eq!(sizes, ["0 bytes", "1000 bytes", "4 KiB", "5000 bytes", "16 MiB", "1025 KiB"]);
     }

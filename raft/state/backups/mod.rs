@@ -423,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn the_plan_from_before_a_slip_outlasts_later_edits_and_a_move() {
+    fn the_plan_from_before_a_mistake_outlasts_later_edits_and_a_move() {
         let mut driver = with_plan();
         driver.use_level();
         let plan = driver.state.backup_plans().next().unwrap().1.clone();

@@ -18,7 +18,7 @@ impl State {
 
     /// Whether it would change anything if a node were shown to be healthy.
     pub fn awaits_health(&self, node: &Name) -> bool {
-        versioned::needs_sign(self, node)
+        versioned::needs_reading(self, node)
     }
 
     /// Keeps a new host out of the balancers until it is healthy, unless they have no other host.

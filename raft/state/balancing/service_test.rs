@@ -289,7 +289,7 @@ fn a_release_with_pinned_files_keeps_them_when_they_are_edited() {
 }
 
 #[test]
-fn a_leaving_machine_is_deleted_only_on_a_sign_from_after_its_steps() {
+fn a_leaving_machine_is_deleted_only_on_a_reading_from_after_its_steps() {
     for target in [None, Some(Target::Named(name("lb")))] {
         let mut driver = cluster_of(1, |policy| {
             policy.busy = Some("jobs > 0".to_string());

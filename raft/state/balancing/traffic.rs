@@ -11,7 +11,7 @@ use crate::release_source::is_rollback;
 /// How far a host has returned to its balancers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Traffic {
-    /// It is not ready for requests, or no balancer has been told.
+    /// It is not ready for requests, or no balancer has been updated.
     Pending(NotBack),
     /// It may get requests already, but not yet its full share.
     Partial(NotBack),

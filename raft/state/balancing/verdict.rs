@@ -166,7 +166,7 @@ pub(crate) fn has_failing_reading(state: &State, host: &Name) -> bool {
 }
 
 /// Whether the planner needs to know if a host was read, and not only whether `unhealthy` names it.
-pub(crate) fn needs_sign(state: &State, host: &Name) -> bool {
+pub(crate) fn needs_reading(state: &State, host: &Name) -> bool {
     of(state, host) != Verdict::Healthy
         || has_failing_reading(state, host)
         || state.machine(host).is_some_and(|machine| !machine.application.is_proven)

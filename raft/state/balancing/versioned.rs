@@ -11,7 +11,7 @@ crate::versioned_rules! {
     fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name> = verdict::members;
     fn has_other_members(state: &State, cluster: &Name, host: &Name) -> bool = verdict::has_other_members;
     fn stop_keeping(state: &mut State, host: &Name) = verdict::stop_keeping;
-    fn needs_sign(state: &State, host: &Name) -> bool = verdict::needs_sign;
+    fn needs_reading(state: &State, host: &Name) -> bool = verdict::needs_reading;
     fn is_capacity(state: &State, host: &Name) -> bool = verdict::is_capacity;
     fn has_fault(state: &State, host: &Name) -> bool = verdict::has_fault;
     // Whether a host's attachment is what AWS reports, and not only the result of a call.

@@ -9,41 +9,41 @@ use crate::balancing::verdict::has_orders;
 use crate::releases::key_changes;
 
 /// Whether a host that is being deleted leaves anything that a later host could inherit.
-pub(super) fn may_have_heir(state: &State, deleted: &Departure, changes: &HostChanges) -> bool {
+pub(super) fn may_have_new_host(state: &State, deleted: &Departure, changes: &HostChanges) -> bool {
     !changes.arrived.is_empty() || !deleted.keys.is_empty() || has_orders(state, &deleted.name)
 }
 
-/// Treats the heir of a departure as that machine until its host key confirms or disproves this.
+/// Treats the new host of a departure as that machine until its host key confirms or disproves this.
 pub(super) fn await_proof(
     state: &mut State,
     changes: &HostChanges,
     number: u64,
     departure: &Departure,
-    heir: &Name,
+    new_host: &Name,
 ) {
     let former = changes.departed.get(&number);
-    if departure.name != *heir
+    if departure.name != *new_host
         && let Some(service) = former.and_then(|former| former.service.as_ref())
     {
         // Keep the host in service, because the balancers already have this address. Removing it would lose requests if the host was only
         // renamed.
-        inheritance::continue_service(state, heir, &departure.stay, service);
+        inheritance::continue_service(state, new_host, &departure.stay, service);
     }
-    if departure.is_reset_by(heir) {
-        // Only an undo makes a deleted host its own heir, and the undo has restored it whole.
+    if departure.is_reset_by(new_host) {
+        // Only an undo makes a deleted host its own new host, and the undo has restored it whole.
         state.identity.remove(number);
     } else if departure.keys.is_empty() {
         state.identity.remove(number);
         let former_pins = former.and_then(|former| former.pinned_keys.as_ref());
-        if former_pins.is_none() || former_pins != pinned_keys(state, heir) {
-            key_changes::assume_rebuild(state, heir);
+        if former_pins.is_none() || former_pins != pinned_keys(state, new_host) {
+            key_changes::assume_rebuild(state, new_host);
         }
     } else {
-        await_key(state, heir, Some(number));
+        await_key(state, new_host, Some(number));
     }
 }
 
-/// Makes `copy` the heir of a deleted host. `copy` was created at the same address before the deletion, so it keeps its own service state.
+/// Makes `copy` the new host of a deleted host. `copy` was created at the same address before the deletion, so it keeps its own service state.
 pub(super) fn pass_to_copy(state: &mut State, index: u64, number: u64, departure: &Departure, copy: &Name) {
     let is_other_instance =
         state.object(Kind::Node, copy).is_some_and(|host| departure.is_other_instance_than(host));
@@ -52,13 +52,13 @@ pub(super) fn pass_to_copy(state: &mut State, index: u64, number: u64, departure
     if is_heir {
         departure.give_orders(state, index, copy);
     }
-    // Even a host that is no heir needs the key check, because the former machine's keys are recorded for its address.
+    // Even a host that is no new host needs the key check, because the former machine's keys are recorded for its address.
     if !departure.keys.is_empty() && !is_other_heir {
         await_key(state, copy, is_heir.then_some(number));
     }
 }
 
-/// Whether a host that is nobody's heir needs a key check all the same: it may be a machine with a new name and a new address, or
+/// Whether a host that is nobody's new host needs a key check all the same: it may be a machine with a new name and a new address, or
 /// the keys of a former machine may still be recorded for its address.
 pub(super) fn may_be_former_machine(state: &State, _: &HostChanges, host: &ArrivedHost) -> bool {
     let has_ssh = state.node(&host.name).is_some_and(|node| node.ssh_profile.is_some());

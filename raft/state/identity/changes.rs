@@ -88,7 +88,7 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
         let Some(departure) = departure_of(state, name, object, cause, unproven.as_deref()) else { continue };
         if cause == DepartureCause::Deleted
             && mutes.is_empty()
-            && !versioned::may_have_heir(state, &departure, &changes)
+            && !versioned::may_have_new_host(state, &departure, &changes)
         {
             continue;
         }
@@ -97,7 +97,7 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
         }
         let number = state.identity.add(Departure { mutes, ..departure });
         let mut departed = DepartedHost { object: Arc::clone(object), service: None, pinned_keys: None };
-        // Only an heir from the same request needs these, so a mere deletion does not read them.
+        // Only a new host from the same request needs these, so a mere deletion does not read them.
         if !changes.arrived.is_empty() {
             departed.service = inheritance::settled_service(state, name);
             departed.pinned_keys = pinned_keys(state, name).cloned();
@@ -151,7 +151,7 @@ fn departure_of(
         keys,
         stay,
         mutes: Vec::new(),
-        heir: None,
+        new_host: None,
     })
 }
 
@@ -164,55 +164,55 @@ impl HostChanges {
         !self.is_by_person && host.meta.labels.contains_key(FollowedInventory::HOST)
     }
 
-    /// Takes the cordons, mutes and releases from the hosts that have left their machines, and hands the machines' state to the heirs.
+    /// Takes the cordons, mutes and releases from the hosts that have left their machines, and hands the machines' state to the new hosts.
     pub(crate) fn hand_over(self, state: &mut State, index: u64) {
         if state.identity.departures.is_empty() {
             return;
         }
-        let heirs = self.find_heirs(state);
+        let new_hosts = self.find_new_hosts(state);
         // All hosts lose their facts before any gets new ones, because two hosts may swap.
         let mut unwatched = BTreeSet::new();
         for (number, host) in &self.departed {
             let Some(departure) = state.identity.departures.get(number).cloned() else { continue };
-            let heir = heirs.get(number);
-            if heir.is_some_and(|heir| heir.name == departure.name) {
+            let new_host = new_hosts.get(number);
+            if new_host.is_some_and(|new_host| new_host.name == departure.name) {
                 continue;
             }
             mutes::take(state, &departure, &departure.name);
             inheritance::take_orders(state, &departure.name, &departure.stay);
             take_releases(state, &departure.name);
             let is_pruned = departure.cause == DepartureCause::Unlisted && self.is_by_person;
-            if departure.cause != DepartureCause::Deleted && !is_pruned || heir.is_some() {
+            if departure.cause != DepartureCause::Deleted && !is_pruned || new_host.is_some() {
                 unwatched.insert(departure.name.clone());
             }
-            if heir.is_none()
+            if new_host.is_none()
                 && let Some(copy) = recent_copy(state, &departure, &host.object)
             {
                 versioned::pass_to_copy(state, index, *number, &departure, &copy);
             }
         }
         let mut renamed = BTreeMap::new();
-        for (number, heir) in &heirs {
+        for (number, new_host) in &new_hosts {
             let Some(departure) = state.identity.departures.get(number).cloned() else { continue };
-            if departure.name != heir.name {
-                renamed.insert(departure.name.clone(), heir.name.clone());
+            if departure.name != new_host.name {
+                renamed.insert(departure.name.clone(), new_host.name.clone());
             }
             // A host that has only changed its address has never lost its cordon and mutes.
-            if departure.name != heir.name || !self.departed.contains_key(number) {
-                departure.give_orders(state, index, &heir.name);
+            if departure.name != new_host.name || !self.departed.contains_key(number) {
+                departure.give_orders(state, index, &new_host.name);
             }
-            versioned::await_proof(state, &self, *number, &departure, &heir.name);
+            versioned::await_proof(state, &self, *number, &departure, &new_host.name);
         }
-        self.await_keys_of_others(state, &heirs);
+        self.await_keys_of_others(state, &new_hosts);
         detached::detach(state, &unwatched);
         detached::rename(state, &renamed);
         balancers::add_new_names(state, &renamed);
         super::expire(state);
     }
 
-    /// The heirs by the numbers of their departures.
-    fn find_heirs(&self, state: &State) -> BTreeMap<u64, &ArrivedHost> {
-        let mut heirs = BTreeMap::new();
+    /// The new hosts by the numbers of their departures.
+    fn find_new_hosts(&self, state: &State) -> BTreeMap<u64, &ArrivedHost> {
+        let mut new_hosts = BTreeMap::new();
         let mut unmatched: Vec<(&ArrivedHost, HostPath)> =
             self.arrived.iter().filter_map(|host| Some((host, state.host_path(&host.name)?))).collect();
         for wanted in [Match::NameAndAddress, Match::Address, Match::Name] {
@@ -229,15 +229,15 @@ impl HostChanges {
                         Match::Address => self.may_inherit_by_address(state, number, departure, host),
                         Match::Name => self.is_open_to(number, host),
                     };
-                    if fits && departure.heir.is_none() && !heirs.contains_key(&number) {
-                        heirs.insert(number, *host);
+                    if fits && departure.new_host.is_none() && !new_hosts.contains_key(&number) {
+                        new_hosts.insert(number, *host);
                         return false;
                     }
                 }
                 true
             });
         }
-        heirs
+        new_hosts
     }
 
     /// Whether a host may inherit from a departure: the host is new, or the departure is from this request. An existing host that moves to
@@ -265,10 +265,10 @@ impl HostChanges {
         host.is_created && !departure.is_reset_by(&host.name) && is_allowed
     }
 
-    /// Requests a key check for each arrived host that is no heir but may be a former machine. If a machine has both a new name and a new
+    /// Requests a key check for each arrived host that is no new host but may be a former machine. If a machine has both a new name and a new
     /// address, only its key identifies it.
-    fn await_keys_of_others(&self, state: &mut State, heirs: &BTreeMap<u64, &ArrivedHost>) {
-        let matched: BTreeSet<&Name> = heirs.values().map(|heir| &heir.name).collect();
+    fn await_keys_of_others(&self, state: &mut State, new_hosts: &BTreeMap<u64, &ArrivedHost>) {
+        let matched: BTreeSet<&Name> = new_hosts.values().map(|new_host| &new_host.name).collect();
         for host in self.arrived.iter().filter(|host| !matched.contains(&host.name)) {
             if versioned::may_be_former_machine(state, self, host) {
                 await_key(state, &host.name, None);
@@ -280,7 +280,7 @@ impl HostChanges {
 /// Asks for the key check of a host. With a `departure`, the host is presumed to be that machine meanwhile.
 pub(super) fn await_key(state: &mut State, node: &Name, departure: Option<u64>) {
     if let Some(departure) = departure.and_then(|number| state.identity.departures.get_mut(&number)) {
-        departure.heir = Some(node.clone());
+        departure.new_host = Some(node.clone());
     }
     let at = state.globals.clock.elapsed;
     let are_keys_revoked = state.identity.arrivals.get(node).is_some_and(|earlier| earlier.are_keys_revoked);

@@ -33,7 +33,7 @@ pub(crate) fn rows() -> Vec<Entry> {
                 cordon: None,
             },
             mutes: Vec::new(),
-            heir: Some(name("web02")),
+            new_host: Some(name("web02")),
         };
         rows.push(row(&format!("departure-{position}"), prefix::DEPARTURES, 3_u64, departure));
     }

@@ -4,14 +4,14 @@
 //!  a host is deleted or leaves its address ──> Departure, kept for a day
 //!                                                │ a host appears at that address, or returns under that name
 //!                                                v
-//!                  it is the heir, and gets the cordon, the stranding, the mutes and the open incidents
+//!                  it is the *new host*, and gets the cordon, the stranding, the mutes and the open incidents
 //!                    │ it shows the same key        │ the key is shared, or none was recorded     │ it shows another key
 //!                    v                              v                                             v
-//!       it also gets the releases          it installs the releases again             it is new, and gives everything back
+//!       it also gets the releases          it installs the releases again             it is another machine, and gives everything back
 //! ```
 //!
 //! The first step needs no proof, because a cordoned machine must not serve even briefly, and a dead one shows no key.
-//! `changes` finds the heirs, `arrivals` asks for their keys, and `proof` judges these. Machines that scaling has launched keep their
+//! `changes` finds the new hosts, `arrivals` asks for their keys, and `proof` judges these. Machines that scaling has launched keep their
 //! names, and are left out.
 
 mod arrivals;
@@ -66,7 +66,7 @@ pub(crate) struct Departure {
     stay: Stay,
     mutes: Vec<Mute>,
     /// The host that is presumed to be this machine, until it shows its key.
-    heir: Option<Name>,
+    new_host: Option<Name>,
 }
 
 #[stored(variants = 3)]
@@ -85,7 +85,7 @@ enum DepartureCause {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Arrival {
     at: Elapsed,
-    /// The number of the departure whose heir it is.
+    /// The number of the departure whose new host it is.
     departure: Option<u64>,
     /// Whether a person has deleted the host's keys since.
     #[since(level::HOST_IDENTITY)]
@@ -159,19 +159,19 @@ impl Tables {
         number
     }
 
-    /// Removes a departure. Its heir keeps what it has inherited, and no longer waits for a key check.
+    /// Removes a departure. Its new host keeps what it has inherited, and no longer waits for a key check.
     fn remove(&mut self, number: u64) -> Option<Arc<Departure>> {
         let departure = self.departures.remove(&number)?;
         for lookup in departure.lookups() {
             self.index.remove(&(lookup, number));
         }
-        if let Some(heir) = &departure.heir {
-            self.arrivals.remove(heir);
+        if let Some(new_host) = &departure.new_host {
+            self.arrivals.remove(new_host);
         }
         Some(departure)
     }
 
-    /// Stops waiting for the key of a host. Removes and returns the departure whose heir it was.
+    /// Stops waiting for the key of a host. Removes and returns the departure whose new host it was.
     pub(crate) fn end_arrival(&mut self, node: &Name) -> Option<Arc<Departure>> {
         if self.arrivals.is_empty() {
             return None;

@@ -1,4 +1,4 @@
-//! The maintenance windows of one host. They name it, so they are deleted with it, and created again for its heir.
+//! The maintenance windows of one host. They name it, so they are deleted with it, and created again for its new host.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -76,12 +76,12 @@ fn delete(state: &mut State, name: Name) {
     state.change_window(0, Change::Delete { kind: Kind::MaintenanceWindow, name, expect: Expect::Any });
 }
 
-/// Creates the windows of a departure for its heir. A newer window with the same name stays.
-pub(super) fn give(state: &mut State, index: u64, departure: &Departure, heir: &Name) {
+/// Creates the windows of a departure for its new host. A newer window with the same name stays.
+pub(super) fn give(state: &mut State, index: u64, departure: &Departure, new_host: &Name) {
     for (name, object) in &departure.mutes {
-        let Some(window) = window_for(object, heir) else { continue };
+        let Some(window) = window_for(object, new_host) else { continue };
         let put = Change::Put {
-            name: name_for(name, departure, heir),
+            name: name_for(name, departure, new_host),
             spec: Spec::MaintenanceWindow(window),
             labels: object.meta.labels.clone(),
             description: object.meta.description.clone(),
@@ -91,22 +91,22 @@ pub(super) fn give(state: &mut State, index: u64, departure: &Departure, heir: &
     }
 }
 
-/// The window of a former host, changed so that it names `heir`.
-fn window_for(object: &Object, heir: &Name) -> Option<MaintenanceWindow> {
+/// The window of a former host, changed so that it names `new_host`.
+fn window_for(object: &Object, new_host: &Name) -> Option<MaintenanceWindow> {
     let mut window = object.spec.get::<MaintenanceWindow>()?.clone();
     if let WindowScope::Alerts(selector) = &mut window.scope {
         for (_, condition) in selector.0.iter_mut().filter(|(label, _)| label == "node") {
-            *condition = LabelCondition::Is(heir.to_string());
+            *condition = LabelCondition::Is(new_host.to_string());
         }
     } else {
-        window.scope = WindowScope::Node(heir.clone());
+        window.scope = WindowScope::Node(new_host.clone());
     }
     Some(window)
 }
 
-fn name_for(window: &Name, departure: &Departure, heir: &Name) -> Name {
+fn name_for(window: &Name, departure: &Departure, new_host: &Name) -> Name {
     if window.as_str().strip_prefix(HOST_MUTE) != Some(departure.name.as_str()) {
         return window.clone();
     }
-    Name::new(&format!("{HOST_MUTE}{heir}")).unwrap_or_else(|_| window.clone())
+    Name::new(&format!("{HOST_MUTE}{new_host}")).unwrap_or_else(|_| window.clone())
 }

@@ -129,29 +129,33 @@ fn former_machines_at(state: &State, path: &HostPath, key: &str) -> Vec<Arc<Depa
     departures.filter(|departure| !departure.has_key(key)).cloned().collect()
 }
 
-/// Takes back what the heirs of `presumed` and `found` have inherited. A host has presented the key of `found`, or an unknown key, instead
-/// of that of `presumed`, so both departures had the wrong heir.
+/// Takes back what the new hosts of `presumed` and `found` have inherited. A host has presented the key of `found`, or an unknown key, instead
+/// of that of `presumed`, so both departures had the wrong new host.
 fn correct_presumptions(state: &mut State, presumed: Option<u64>, found: Option<u64>) {
     let mut former_names = BTreeMap::new();
     let mut unwatched = None;
     for number in presumed.into_iter().chain(found) {
-        let Some(heir) =
-            state.identity.departures.get_mut(&number).and_then(|departure| departure.heir.take())
+        let Some(new_host) =
+            state.identity.departures.get_mut(&number).and_then(|departure| departure.new_host.take())
         else {
             continue;
         };
         let Some(departure) = state.identity.departures.get(&number).cloned() else { continue };
-        disinherit(state, &departure, &heir);
+        disinherit(state, &departure, &new_host);
         if found.is_none() {
             let former_name = FactDetail::FormerName(departure.name.to_string());
-            state.record(Actor::System, NewFact::new(FactType::HostReplaced).host(&heir).with(former_name));
+            state.record(
+                Actor::System,
+                NewFact::new(FactType::HostReplaced).host(&new_host).with(former_name),
+            );
         }
         // The incidents of a dropped host wait for its return, unless another machine has taken its name.
-        if Some(number) == presumed && (departure.cause == DepartureCause::Deleted || departure.name == heir)
+        if Some(number) == presumed
+            && (departure.cause == DepartureCause::Deleted || departure.name == new_host)
         {
             unwatched = Some(departure.name.clone());
         }
-        former_names.insert(heir, departure.name.clone());
+        former_names.insert(new_host, departure.name.clone());
     }
     detached::rename(state, &former_names);
     if let Some(host) = unwatched {
@@ -159,20 +163,20 @@ fn correct_presumptions(state: &mut State, presumed: Option<u64>, found: Option<
     }
 }
 
-/// Takes the facts of a departure from an heir that is another machine. The heir starts as a new host, and awaits its own key.
-fn disinherit(state: &mut State, departure: &Departure, heir: &Name) {
+/// Takes the facts of a departure from a new host that is another machine. The new host starts as a new host, and awaits its own key.
+fn disinherit(state: &mut State, departure: &Departure, new_host: &Name) {
     let mut inherited = departure.stay.clone();
-    if departure.cause == DepartureCause::Moved && departure.name == *heir {
+    if departure.cause == DepartureCause::Moved && departure.name == *new_host {
         // The host has only changed its address. Its cordon and mutes are its own, and a person may be setting its machine up.
         inherited.cordon = None;
     } else {
-        mutes::take_unchanged(state, departure, heir);
+        mutes::take_unchanged(state, departure, new_host);
     }
     // The host must be out of service for its releases before its cordon ends.
-    inheritance::start_as_new(state, heir);
-    inheritance::take_orders(state, heir, &inherited);
-    forget_keys_of(state, departure, heir);
-    await_key(state, heir, None);
+    inheritance::start_as_new(state, new_host);
+    inheritance::take_orders(state, new_host, &inherited);
+    forget_keys_of(state, departure, new_host);
+    await_key(state, new_host, None);
 }
 
 /// Deletes the keys of a departed machine if they are still recorded for the address of `host`, where they would lock out the new
@@ -217,7 +221,7 @@ impl State {
         let Some(cluster) = cluster_uid_of(self, node) else { return false };
         let mut departures = self.identity.find(versioned::candidates_in(self, cluster));
         departures.any(|(_, departure)| {
-            departure.heir.is_none()
+            departure.new_host.is_none()
                 && (departure.stay.cordon.is_some() || departure.stay.stranding.is_some())
         })
     }

@@ -7,8 +7,8 @@ use super::{Departure, Lookup, arrivals, proof};
 use crate::State;
 
 crate::versioned_rules! {
-    fn may_have_heir(state: &State, deleted: &Departure, changes: &HostChanges) -> bool = arrivals::may_have_heir;
-    fn await_proof(state: &mut State, changes: &HostChanges, number: u64, departure: &Departure, heir: &Name)
+    fn may_have_new_host(state: &State, deleted: &Departure, changes: &HostChanges) -> bool = arrivals::may_have_new_host;
+    fn await_proof(state: &mut State, changes: &HostChanges, number: u64, departure: &Departure, new_host: &Name)
         = arrivals::await_proof;
     fn pass_to_copy(state: &mut State, index: u64, number: u64, departure: &Departure, copy: &Name)
         = arrivals::pass_to_copy;

@@ -301,8 +301,8 @@ impl State {
         self.change_incident(id, |incident| incident.silence = silence);
     }
 
-    /// Records that no alert of an incident fires any more. The incident becomes final if `is_told` says that its end was reported.
-    pub(crate) fn end_incident(&mut self, id: u64, at: Timestamp, how: IncidentEnd, is_told: bool) {
+    /// Records that no alert of an incident fires any more. The incident becomes final if `is_reported` says that its end was reported.
+    pub(crate) fn end_incident(&mut self, id: u64, at: Timestamp, how: IncidentEnd, is_reported: bool) {
         let Some(incident) = self.incident(id).map(Arc::clone) else { return };
         let at = at.max(incident.fired);
         if incident.end.is_none() {
@@ -313,7 +313,7 @@ impl State {
                 self.add_entry(id, IncidentEntry::new(at, EntryKind::Removed, text));
             }
         }
-        if is_told {
+        if is_reported {
             self.change_incident(id, |incident| incident.is_final = true);
             self.incidents.current.remove(&key_of(&incident));
             self.incidents.past.insert((incident.end.map_or(at, |(at, _)| at), id));

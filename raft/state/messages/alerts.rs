@@ -16,7 +16,7 @@ use super::detached::{self, Detached};
 use super::frozen::alarm_rows;
 use super::{check, versioned};
 use crate::text::{DETAIL_BYTES_MAX, shorten};
-use crate::triggers::Around;
+use crate::triggers::WatchEnvironment;
 use crate::triggers::windows::WindowTarget;
 use crate::{ActiveAlert, State};
 use rscaler_decide::watch::AlarmKey;
@@ -27,17 +27,17 @@ use rscaler_model::{
     Silence, Subject, Timestamp, WindowPart, key_for, stored,
 };
 
-/// How often alerts are checked even if none has changed. Nothing signals the end of a maintenance window, or the deletion of a host or
+/// How often alerts are reviewed even if none has changed. Nothing signals the end of a maintenance window, or the deletion of a host or
 /// trigger.
-const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
 /// For how long a message waits for evidence.
 const EVIDENCE_WAIT: Duration = Duration::from_secs(10);
 /// Changes in this time count for flapping.
 const FLAPPING_WINDOW: Duration = Duration::from_secs(3600);
 /// An alert flaps until it has not changed for this long.
 const CALM: Duration = Duration::from_secs(900);
-/// Once a tick has looked at this many alerts, the other triggers wait for the next one.
-const LOOKED_AT_MAX: usize = if cfg!(test) { 200 } else { 10_000 };
+/// Once a tick has reviewed this many alerts, the other triggers wait for the next one.
+const REVIEWED_MAX: usize = if cfg!(test) { 200 } else { 10_000 };
 /// Once the table has this many rows, a trigger that already has a row gets no new ones. Its receivers already know that it fires.
 const ROWS_MAX: usize = 100_000;
 
@@ -57,7 +57,7 @@ pub(crate) struct AlertRow {
     pub(crate) detail: Detail,
     pub(crate) phase: Phase,
     /// What the latest message says. The open runs and [`super::unsent`] show who has not accepted that yet.
-    pub(crate) told: Phase,
+    pub(crate) reported: Phase,
     /// Whether the alert has fired since the last message. If so, the receivers are notified even if it has already ended.
     pub(crate) has_fired: bool,
     /// Whether it is over without having recovered.
@@ -90,7 +90,7 @@ pub(crate) struct AlertSeries {
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Alerting {
-    pub(crate) next_look: Elapsed,
+    pub(crate) next_review: Elapsed,
     /// Since when a change has been waiting to be sent. `None` if there is no such change.
     pub(crate) news_since: Option<Elapsed>,
     pub(crate) conversation: Option<Conversation>,
@@ -101,7 +101,7 @@ pub(crate) struct Alerting {
 
 /// Says whether changes wait for the trigger's `group_wait` before they are sent.
 #[derive(Clone, Copy, PartialEq)]
-enum Haste {
+enum Urgency {
     AfterGroupWait,
     AtOnce,
 }
@@ -146,10 +146,10 @@ impl AlertRow {
 
     /// Returns the phase that the next message must report, or `None` if the receivers need no update.
     pub(super) fn news(&self, is_silenced: bool) -> Option<Phase> {
-        match (self.told, self.phase) {
+        match (self.reported, self.phase) {
             (Phase::Ok, Phase::Ok) => self.has_fired.then_some(Phase::Ok),
             (_, Phase::Ok) => Some(Phase::Ok),
-            (told, now) => (told != now && !is_silenced).then_some(now),
+            (reported, now) => (reported != now && !is_silenced).then_some(now),
         }
     }
 
@@ -234,15 +234,15 @@ impl State {
         let Some(notify) = self.notify_of(name) else { return };
         let key = (name.clone(), key.clone());
         let old = self.messages.alerts.get(&key);
-        let (phase, told, changes) =
-            old.map_or((Phase::Ok, Phase::Ok, Vec::new()), |old| (old.phase, old.told, old.changes.clone()));
+        let (phase, reported, changes) = old
+            .map_or((Phase::Ok, Phase::Ok, Vec::new()), |old| (old.phase, old.reported, old.changes.clone()));
         // If the alert was found again after an edit of its trigger, it keeps its start time. The receivers never saw it end.
         let unbroken = old.filter(|old| series.is_some() && old.phase == Phase::Firing);
         detail.at = unbroken.map_or(detail.at, |old| old.detail.at);
         let mut row = AlertRow {
             detail,
             phase,
-            told,
+            reported,
             has_fired: true,
             is_unwatched: false,
             changes,
@@ -257,7 +257,7 @@ impl State {
             }
         }
         self.messages.alerts.insert(key, row);
-        self.look_soon(name);
+        self.review_soon(name);
     }
 
     /// Called when an alarm has recovered.
@@ -283,7 +283,7 @@ impl State {
                     IncidentEntry::new(clock.wall, EntryKind::Recovered, shorten(&labels, DETAIL_BYTES_MAX)),
                 );
             }
-            self.look_soon(name);
+            self.review_soon(name);
         }
     }
 
@@ -304,7 +304,7 @@ impl State {
                 row.series.iter_mut().for_each(|series| series.ended = Some(now));
             }
         }
-        self.look_at_alerts(name, Haste::AtOnce);
+        self.review_alerts(name, Urgency::AtOnce);
     }
 
     /// Whether every firing alert of an alarm existed before its trigger was edited, and already has a repair in its incident.
@@ -409,7 +409,7 @@ impl State {
     pub(crate) fn receivers_changed(&mut self, name: &Name) {
         let first = self.triggers.alarms().range((name.clone(), None)..).next();
         if first.is_some_and(|((trigger, _), _)| trigger == name) && self.notify_of(name).is_some() {
-            self.look_soon(name);
+            self.review_soon(name);
         }
     }
 
@@ -419,33 +419,33 @@ impl State {
         }
     }
 
-    fn look_soon(&mut self, name: &Name) {
+    fn review_soon(&mut self, name: &Name) {
         match self.messages.alerting.get(name).map(|row| row.news_since) {
             None => drop(self.messages.alerting.insert(name.clone(), Alerting::default())),
             // A message is being gathered, and will include this.
             Some(Some(_)) => {}
             Some(None) => {
-                self.messages.alerting.get_mut(name).into_iter().for_each(|row| row.next_look = Elapsed(0))
+                self.messages.alerting.get_mut(name).into_iter().for_each(|row| row.next_review = Elapsed(0))
             }
         }
     }
 
     pub(crate) fn send_alerts(&mut self) {
         let now = self.globals.clock.elapsed;
-        let due = self.messages.alerting.iter().filter(|(_, row)| row.next_look <= now);
-        let due: BTreeSet<_> = due.map(|(name, row)| (row.next_look, name.clone())).collect();
-        let mut looked_at = 0;
+        let due = self.messages.alerting.iter().filter(|(_, row)| row.next_review <= now);
+        let due: BTreeSet<_> = due.map(|(name, row)| (row.next_review, name.clone())).collect();
+        let mut reviewed = 0;
         for (_, name) in due {
-            if looked_at >= LOOKED_AT_MAX {
+            if reviewed >= REVIEWED_MAX {
                 break;
             }
             // A message costs about as much as fifty alerts.
-            looked_at += 50 + self.look_at_alerts(&name, Haste::AfterGroupWait);
+            reviewed += 50 + self.review_alerts(&name, Urgency::AfterGroupWait);
         }
     }
 
-    /// Returns how many alerts it has looked at: those of the trigger, and their possible causes.
-    fn look_at_alerts(&mut self, name: &Name, haste: Haste) -> usize {
+    /// Returns how many alerts it has reviewed: those of the trigger, and their possible causes.
+    fn review_alerts(&mut self, name: &Name, urgency: Urgency) -> usize {
         self.raise_missing_alerts(name);
         detached::review(self, name);
         let Some(mut row) = self.messages.alerting.get(name).map(|row| (**row).clone()) else { return 0 };
@@ -465,9 +465,9 @@ impl State {
                 self.is_anybody_misinformed(name, &notify, conversation, &alerts)
             });
         row.news_since = has_news.then(|| row.news_since.unwrap_or(now));
-        let news_due = row.news_since.map(|since| match haste {
-            Haste::AtOnce => now,
-            Haste::AfterGroupWait => self.end_of_gathering(since + notify.group_wait, &alerts),
+        let news_due = row.news_since.map(|since| match urgency {
+            Urgency::AtOnce => now,
+            Urgency::AfterGroupWait => self.end_of_gathering(since + notify.group_wait, &alerts),
         });
         let reminder =
             row.conversation.as_ref().and_then(|conversation| self.reminder(&notify, conversation, &alerts));
@@ -478,8 +478,8 @@ impl State {
             self.send_requested(name, &notify, conversation, &mut alerts);
         }
         self.end_incidents(name, &alerts);
-        row.next_look =
-            news_due.filter(|due| *due > now).unwrap_or(now + LOOK_INTERVAL).min(now + LOOK_INTERVAL);
+        row.next_review =
+            news_due.filter(|due| *due > now).unwrap_or(now + REVIEW_INTERVAL).min(now + REVIEW_INTERVAL);
         let count = alerts.len() + searched.get();
         match self.store_rows(name, &notify, alerts) {
             0 => drop(self.messages.alerting.remove(name)),
@@ -492,7 +492,7 @@ impl State {
     fn end_of_gathering(&self, due: Elapsed, alerts: &[Seen]) -> Elapsed {
         let now = self.globals.clock.elapsed;
         let mut fresh =
-            alerts.iter().filter(|seen| seen.row.told == Phase::Ok).filter_map(|seen| seen.incident);
+            alerts.iter().filter(|seen| seen.row.reported == Phase::Ok).filter_map(|seen| seen.incident);
         let waits =
             due <= now && now.since(due) < EVIDENCE_WAIT && fresh.any(|id| self.awaits_evidence_of(id));
         if waits { now + Duration::from_secs(1) } else { due }
@@ -540,7 +540,7 @@ impl State {
         searched: &Cell<usize>,
     ) -> Vec<Seen> {
         let clock = self.globals.clock;
-        let around = Around::new(self);
+        let environment = WatchEnvironment::new(self);
         let is_inhibited = versioned::inhibitor(self, name, notify, searched);
         let exists = self.trigger(name).is_some();
         let mut alerts = Vec::new();
@@ -561,11 +561,11 @@ impl State {
             } else if is_inhibited(key, &mut row) {
                 Some(row.inhibition.as_ref().map_or(Silence::SecondOpinion, Inhibition::silence))
             } else {
-                let hold = self.mute_of(name, key, &mut row, &around);
+                let hold = self.mute_of(name, key, &mut row, &environment);
                 hold.map(|hold| check::silence_by(self, hold, row.detail.node.as_ref()))
             };
             let is_silenced = is_dropped || silence.is_some();
-            row.has_fired &= !is_silenced && row.told == Phase::Ok;
+            row.has_fired &= !is_silenced && row.reported == Phase::Ok;
             let fires = fires && (row.phase == Phase::Firing || row.series.is_some());
             let incident = self.incident_of_row(name, &row);
             let paging = incident.and_then(|id| self.incident(id)?.paging);
@@ -604,8 +604,11 @@ impl State {
             return;
         }
         // A higher severity counts as a new firing, because the receivers only know the lower one.
-        if self.has_incidents() && row.told == Phase::Firing && present.severity() > series.alert.severity() {
-            row.told = Phase::Ok;
+        if self.has_incidents()
+            && row.reported == Phase::Firing
+            && present.severity() > series.alert.severity()
+        {
+            row.reported = Phase::Ok;
             row.has_fired = true;
             row.detail.at = self.globals.clock.wall;
         }
@@ -618,13 +621,13 @@ impl State {
         name: &Name,
         unit: &AlarmKey,
         row: &mut AlertRow,
-        around: &Around<'_>,
+        environment: &WatchEnvironment<'_>,
     ) -> Option<TriggerHold> {
         match row.alert() {
             Some(alert) => {
-                around.windows().of_part(WindowPart::Messages, WindowTarget::of_alert(name, alert))
+                environment.windows().of_part(WindowPart::Messages, WindowTarget::of_alert(name, alert))
             }
-            None => alarm_rows::mute_of(self, name, unit, row, around),
+            None => alarm_rows::mute_of(self, name, unit, row, environment),
         }
     }
 }
@@ -634,6 +637,6 @@ pub(super) fn raise_missing(state: &mut State, name: &Name) {
     alarm_rows::split_rows(state, name);
     let is_missing = |subject: &Subject| !state.messages.alerts.contains(&(name.clone(), key_of(subject)));
     let firing = state.phases_of(name).filter(|(subject, phase)| phase.is_active() && is_missing(subject));
-    let missing: Vec<_> = firing.take(LOOKED_AT_MAX).map(|(subject, _)| subject.clone()).collect();
+    let missing: Vec<_> = firing.take(REVIEWED_MAX).map(|(subject, _)| subject.clone()).collect();
     missing.iter().for_each(|subject| state.raise_subject(name, subject));
 }

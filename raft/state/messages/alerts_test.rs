@@ -85,7 +85,7 @@ fn a_hundred_hosts_that_fire_together_are_one_message_and_their_recovery_is_anot
 }
 
 #[test]
-fn a_firing_that_is_over_before_its_message_is_still_told() {
+fn a_firing_that_is_over_before_its_message_is_still_reported() {
     let mut driver = driver(&["web01"], |_| ());
     load(&mut driver, "web01", 5.0);
     load(&mut driver, "web01", 1.0);
@@ -133,7 +133,7 @@ fn repeats_and_escalates(level: u16, paged: &str) {
 }
 
 #[test]
-fn a_host_that_flaps_is_told_once_and_again_when_it_is_calm() {
+fn a_host_that_flaps_is_reported_once_and_again_when_it_is_calm() {
     // Reminders go on while it flaps, but not in older logs.
     for (level, reminders) in [(level::FEATURE_LEVEL, 1), (level::FIRST, 0)] {
         let mut driver =

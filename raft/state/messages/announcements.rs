@@ -92,7 +92,7 @@ impl State {
         {
             return;
         }
-        for (_, alert) in self.rows_of(trigger).filter(|(_, alert)| alert.told != Phase::Ok) {
+        for (_, alert) in self.rows_of(trigger).filter(|(_, alert)| alert.reported != Phase::Ok) {
             message.firing.add(alert.detail.node.as_ref());
             if message.details.len() < Notification::DETAILS_MAX {
                 message.details.push(alert.detail.clone());
@@ -174,7 +174,7 @@ impl State {
     /// still tracked in a per-alarm row from before the upgrade.
     pub fn announced_alerts(&self, trigger: &Name, receiver: &Name) -> Option<Vec<AnnouncedAlert>> {
         if !self.has_series_alerts()
-            || self.rows_of(trigger).any(|(_, row)| row.series.is_none() && row.told != Phase::Ok)
+            || self.rows_of(trigger).any(|(_, row)| row.series.is_none() && row.reported != Phase::Ok)
         {
             return None;
         }
@@ -194,7 +194,7 @@ impl State {
             row.series.as_ref().filter(|series| self.concerns(receiver, trigger, Some(&series.alert)))?;
         let has_just_ended =
             series.ended.is_some_and(|ended| self.globals.clock.wall.since(ended) < RECOVERY_KEPT);
-        if row.told == Phase::Ok && !has_just_ended {
+        if row.reported == Phase::Ok && !has_just_ended {
             return None;
         }
         let present = if series.ended.is_none() { self.present_alert(trigger, series) } else { None };

@@ -156,7 +156,7 @@ impl State {
         }
         let present = self.present_receivers(name, notify, conversation, alerts);
         for receiver in present.union(&conversation.informed()) {
-            let notified = (0..alerts.len()).filter(|at| alerts[*at].row.told != Phase::Ok);
+            let notified = (0..alerts.len()).filter(|at| alerts[*at].row.reported != Phase::Ok);
             let threads = self.threads_of(receiver, (name, notify), alerts, notified);
             let known = conversation.keys_known_to(receiver);
             let lacks_thread = present.contains(receiver)
@@ -209,11 +209,11 @@ impl State {
             for (key, own) in threads {
                 let own: Vec<Mention> = own.iter().map(|at| by_row[at]).collect();
                 let knows = known.contains(&key);
-                let fires = own.iter().any(|mention| alerts[mention.at].row.told != Phase::Ok);
+                let fires = own.iter().any(|mention| alerts[mention.at].row.reported != Phase::Ok);
                 let reminds = own.iter().any(|mention| mention.is_in(reminder, alerts));
                 let is_due = if fires {
                     let is_unsilenced = own.iter().any(|mention| {
-                        alerts[mention.at].row.told != Phase::Ok && !alerts[mention.at].is_silenced
+                        alerts[mention.at].row.reported != Phase::Ok && !alerts[mention.at].is_silenced
                     });
                     let has_news = own.iter().any(|mention| mention.news.is_some());
                     let is_wanted = knows && has_news || is_unsilenced && (!knows || reminds);
@@ -271,7 +271,7 @@ impl State {
         let present = self.present_receivers(name, notify, conversation, alerts);
         for (receiver, keys) in unsent::requested_keys(self, name, present) {
             let lasting = (0..alerts.len())
-                .filter(|at| alerts[*at].row.told != Phase::Ok && alerts[*at].row.phase != Phase::Ok);
+                .filter(|at| alerts[*at].row.reported != Phase::Ok && alerts[*at].row.phase != Phase::Ok);
             let mut threads = self.threads_of(&receiver, (name, notify), alerts, lasting);
             for key in keys {
                 let about = threads.remove(&key).unwrap_or_default();
@@ -280,7 +280,7 @@ impl State {
                 }
                 let mentions: Vec<Mention> = about
                     .iter()
-                    .map(|&at| Mention { at, news: None, previous: alerts[at].row.told })
+                    .map(|&at| Mention { at, news: None, previous: alerts[at].row.reported })
                     .collect();
                 let (message, listed) = self.compose(&blank, &mentions, alerts, true);
                 let listed = listed.map(|listed| RunAlerts { key, ..listed });
@@ -319,7 +319,7 @@ impl State {
         knows: bool,
     ) -> (Notification, Option<RunAlerts>) {
         let mut message = blank.clone();
-        let firing = self.hosts_of(mentions, alerts, |mention| alerts[mention.at].row.told != Phase::Ok);
+        let firing = self.hosts_of(mentions, alerts, |mention| alerts[mention.at].row.reported != Phase::Ok);
         let mut recovered = self.hosts_of(mentions, alerts, |mention| mention.news == Some(Phase::Ok));
         recovered.retain(|node| !self.has_series_alerts() || firing.binary_search(node).is_err());
         let flapping = self.hosts_of(mentions, alerts, |mention| mention.news == Some(Phase::Flapping));
@@ -348,7 +348,7 @@ impl State {
             let row = &alerts[mention.at].row;
             (
                 mention.news.is_none(),
-                row.series.as_ref().map(|_| (row.told == Phase::Ok, row.detail.node.clone())),
+                row.series.as_ref().map(|_| (row.reported == Phase::Ok, row.detail.node.clone())),
             )
         });
         let mut listed = RunAlerts { left_out: order.len() as u32, ..RunAlerts::default() };
@@ -368,7 +368,7 @@ impl State {
             listed.alerts.push(RunAlert {
                 alert,
                 since: Some(row.detail.at),
-                fires: row.told != Phase::Ok,
+                fires: row.reported != Phase::Ok,
                 incident: *incident,
             });
             listed.left_out -= 1;
@@ -448,8 +448,8 @@ fn take_news(alerts: &mut [Seen]) -> Vec<Mention> {
     let mut mentions = Vec::new();
     for (at, Seen { row, is_silenced, .. }) in alerts.iter_mut().enumerate() {
         let news = row.news(*is_silenced);
-        let previous = row.told;
-        row.told = news.unwrap_or(previous);
+        let previous = row.reported;
+        row.reported = news.unwrap_or(previous);
         row.has_fired = false;
         if news.is_some() || previous != Phase::Ok {
             mentions.push(Mention { at, news, previous });

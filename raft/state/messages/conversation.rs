@@ -128,8 +128,8 @@ impl State {
         if !self.has_incidents() {
             return Some(conversation.acknowledged.as_ref());
         }
-        let is_told = !conversation.receivers.is_empty() || !conversation.pages.is_empty();
-        is_told.then(|| self.acknowledgement_among(trigger, |_| true))
+        let is_reported = !conversation.receivers.is_empty() || !conversation.pages.is_empty();
+        is_reported.then(|| self.acknowledgement_among(trigger, |_| true))
     }
 
     /// The last acknowledgement among the open incidents of a trigger that `count`, if each of them has one.

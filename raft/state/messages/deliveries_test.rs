@@ -198,7 +198,7 @@ fn an_alert_of_an_earlier_release_is_sent_again_and_ended_without_the_labels_tha
 }
 
 #[test]
-fn a_message_or_an_alert_that_no_peer_can_send_is_trouble() {
+fn a_message_or_an_alert_that_no_peer_can_send_is_a_problem() {
     let mut driver = driver(1);
     let Some(Spec::Action(mut action)) = driver.state.spec(Kind::Action, &name("tell")).cloned() else {
         unreachable!()
@@ -221,7 +221,7 @@ fn a_message_or_an_alert_that_no_peer_can_send_is_trouble() {
 }
 
 #[test]
-fn a_message_that_gets_no_run_is_trouble_once_all_peers_know_that() {
+fn a_message_that_gets_no_run_is_a_problem_once_all_peers_know_that() {
     for (level, expected) in
         [(level::DELIVERIES - 1, None), (level::PLANS - 1, Some(0)), (level::FEATURE_LEVEL, Some(1))]
     {

@@ -162,7 +162,7 @@ pub(super) fn review(state: &mut State, name: &Name) {
         }
         if state.node(node).is_none()
             && let Some(id) = state.incident_of_row(name, &row)
-            && row.told != Phase::Ok
+            && row.reported != Phase::Ok
         {
             let note = "its inventory no longer lists the host. The incident stays open for a day, unless the host recovers or you close it";
             state.note_in_incident(id, note);

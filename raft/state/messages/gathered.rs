@@ -24,7 +24,7 @@ use rscaler_model::{
 const FAILURES_WAIT: Duration = Duration::from_secs(60);
 /// How long approval requests and abandoned repairs are gathered. It is shorter, because a person must act on them.
 const URGENT_WAIT: Duration = Duration::from_secs(10);
-/// How often a message that waits for the alert of a host is looked at.
+/// How often a message that waits for the alert of a host is checked again.
 const PENDING_PAUSE: Duration = Duration::from_secs(5);
 /// The most such messages of each table that one tick sends.
 const SENT_MAX: usize = if cfg!(test) { 4 } else { 100 };

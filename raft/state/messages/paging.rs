@@ -117,7 +117,7 @@ impl State {
             let is_new = self.incident(id).is_some_and(|incident| incident.paging.is_none());
             if let Some(old) = conversation
                 && is_new
-                && seen.row.told != Phase::Ok
+                && seen.row.reported != Phase::Ok
             {
                 let Conversation { since, last_message, is_escalated, .. } = *old;
                 self.set_paging(id, Paging { key: 0, since, last_message, is_escalated });
@@ -236,9 +236,9 @@ impl State {
         title: &str,
         about: impl Iterator<Item = &'a Seen>,
     ) {
-        let mut said: BTreeMap<u64, String> = BTreeMap::new();
+        let mut texts: BTreeMap<u64, String> = BTreeMap::new();
         for (id, seen) in about.filter_map(|seen| Some((seen.incident?, seen))) {
-            let text = said.entry(id).or_insert_with(|| title.to_string());
+            let text = texts.entry(id).or_insert_with(|| title.to_string());
             if text.len() < DETAIL_BYTES_MAX {
                 *text = format!("{text}\n{}", seen.row.detail.text);
             }
@@ -247,7 +247,7 @@ impl State {
             .and_then(|run| self.run(run))
             .map_or(Some(RunState::Failed), |run| run.finished.map(|_| run.state));
         let blank = IncidentEntry::new(self.globals.clock.wall, EntryKind::Message, receiver.as_str());
-        for (id, text) in said {
+        for (id, text) in texts {
             let output = shorten(&text, 2 * DETAIL_BYTES_MAX);
             self.add_entry(id, IncidentEntry { run, outcome: finished, output, ..blank.clone() });
         }
@@ -261,16 +261,16 @@ impl State {
         thread_messages: &[ThreadMessage],
         alerts: &[Seen],
     ) {
-        let told: BTreeSet<usize> =
+        let reported: BTreeSet<usize> =
             thread_messages.iter().flat_map(|composed| &composed.about).copied().collect();
         let has_receivers = self
             .trigger(name)
             .is_some_and(|trigger| !self.receivers(trigger.notify.to.as_deref()).is_empty());
         let why = if has_receivers { "no route takes its alert" } else { "its trigger has no receiver" };
-        let untold = mentions
+        let unreported = mentions
             .iter()
-            .filter(|mention| mention.news == Some(Phase::Firing) && !told.contains(&mention.at));
-        for id in untold.filter_map(|mention| alerts[mention.at].incident) {
+            .filter(|mention| mention.news == Some(Phase::Firing) && !reported.contains(&mention.at));
+        for id in unreported.filter_map(|mention| alerts[mention.at].incident) {
             self.note_in_incident(id, &format!("nobody was told: {why}"));
         }
     }

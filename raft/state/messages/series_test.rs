@@ -37,7 +37,7 @@ fn with_trigger(trigger: Spec) -> Driver {
 }
 
 #[test]
-fn a_second_disk_is_told_and_each_message_has_the_present_values() {
+fn a_second_disk_is_reported_and_each_message_has_the_present_values() {
     let mut driver = with_trigger(hot(|trigger| trigger.per = Per::Series));
     driver.push_instances(&[("web01", "/a", 5.123_456)]);
     assert_eq!(driver.told(3), ["tell: hot fires on web01: load1 `/a` is 5.123, > 4"]);
@@ -55,7 +55,7 @@ fn a_second_disk_is_told_and_each_message_has_the_present_values() {
 }
 
 #[test]
-fn a_relapse_within_the_cooldown_is_told() {
+fn a_relapse_within_the_cooldown_is_reported() {
     let mut driver = with_trigger(hot(|trigger| trigger.cooldown = secs(3600)));
     let mut told = Vec::new();
     for value in [9.0, 1.0, 9.0] {
@@ -70,7 +70,7 @@ fn a_relapse_within_the_cooldown_is_told() {
 }
 
 #[test]
-fn a_changed_threshold_or_query_neither_tells_of_a_recovery_nor_repairs_again() {
+fn a_changed_threshold_or_query_neither_reports_a_recovery_nor_repairs_again() {
     let mut driver = with_trigger(hot(|_| ()));
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.told(3);
@@ -85,7 +85,7 @@ fn a_changed_threshold_or_query_neither_tells_of_a_recovery_nor_repairs_again() 
 }
 
 #[test]
-fn an_alert_that_an_earlier_release_has_told_is_not_told_again_but_its_end_is() {
+fn an_alert_that_an_earlier_release_has_reported_is_not_reported_again_but_its_end_is() {
     let mut driver = at_level(level::ALERTS - 1, 1);
     driver.put("hot", hot(|_| ()));
     driver.pass(1000);
@@ -108,7 +108,7 @@ fn a_cause_without_a_node_explains_no_node() {
 }
 
 #[test]
-fn a_server_that_a_pack_reports_as_down_is_not_told_again_as_a_failed_unit() {
+fn a_server_that_a_pack_reports_as_down_is_not_reported_again_as_a_failed_unit() {
     let told = |pack_tells: &str| {
         let mut driver = at_level(level::PLANS - 1, 1);
         for (trigger, label, receiver) in [("failed", "suggestion", "tell"), ("down", "pack", pack_tells)] {
@@ -196,7 +196,7 @@ fn the_others_hear_of_a_receiver_that_has_given_up() {
 }
 
 #[test]
-fn a_lost_peer_a_filling_disk_and_a_missing_backup_are_told() {
+fn a_lost_peer_a_filling_disk_and_a_missing_backup_are_reported() {
     let mut driver = at_level(level::PLANS - 1, 3);
     driver.change_settings(|settings| settings.notify = vec![name("tell")]).unwrap();
     driver.alive.remove(&PeerId(3));

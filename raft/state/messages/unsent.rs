@@ -391,7 +391,7 @@ fn send(state: &mut State, thread: &ThreadId) {
         .unsent
         .insert(thread.clone(), Unsent { since, is_requested: true, composed: None, refused: None });
     if let Some(alerting) = state.messages.alerting.get_mut(&thread.trigger) {
-        alerting.next_look = Elapsed(0);
+        alerting.next_review = Elapsed(0);
     }
 }
 

@@ -289,15 +289,15 @@ impl State {
         &self,
         index: u64,
         before: Option<&Arc<Object>>,
-        said: Meta,
+        given: Meta,
         spec: &Spec,
     ) -> (Option<Arc<Object>>, Effect) {
         let now = self.globals.clock.wall;
         match before {
             Some(object)
                 if object.spec == *spec
-                    && object.meta.labels == said.labels
-                    && object.meta.description == said.description =>
+                    && object.meta.labels == given.labels
+                    && object.meta.description == given.description =>
             {
                 (Some(Arc::clone(object)), Effect::Unchanged)
             }
@@ -307,12 +307,12 @@ impl State {
                     uid: object.meta.uid,
                     created: object.meta.created,
                     updated: now,
-                    ..said
+                    ..given
                 };
                 (Some(Arc::new(Object { meta, spec: spec.clone() })), Effect::Updated)
             }
             None => {
-                let meta = Meta { version: 1, uid: index, created: now, updated: now, ..said };
+                let meta = Meta { version: 1, uid: index, created: now, updated: now, ..given };
                 (Some(Arc::new(Object { meta, spec: spec.clone() })), Effect::Created)
             }
         }

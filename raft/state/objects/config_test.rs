@@ -32,7 +32,7 @@ fn documents_may_refer_to_one_another_in_any_order() {
 }
 
 #[test]
-fn one_bad_document_changes_nothing_and_all_errors_are_told() {
+fn one_bad_document_changes_nothing_and_all_errors_are_reported() {
     let mut driver = Driver::new();
     driver.fleet(&["web01"]);
     let digest = driver.state.digest();

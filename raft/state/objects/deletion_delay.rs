@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_corrected_slip_deletes_nothing() {
+    fn a_corrected_mistake_deletes_nothing() {
         let mut driver = begin();
         keep_for(&mut driver, secs(3 * 3600));
         driver.until(30);

@@ -194,7 +194,7 @@ impl State {
                 self.give_back_to_policy(&kept.name, of_policy);
             }
         }
-        self.tend_former_nodes();
+        self.maintain_former_nodes();
     }
 
     fn give_back_own(&mut self, kept: &Kept) {

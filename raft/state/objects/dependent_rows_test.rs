@@ -111,7 +111,7 @@ fn a_job_with_a_secret_in_its_webhook_comes_back_with_its_release() {
 }
 
 #[test]
-fn a_namesake_inherits_nothing_and_does_not_spoil_the_undo() {
+fn a_new_object_of_the_same_name_inherits_nothing_and_does_not_spoil_the_undo() {
     let mut driver = released();
     let job = remove(&mut driver, &[(Kind::Job, "release")]);
     driver.pass(1_000);

@@ -86,11 +86,11 @@ mod tests {
         driver.restart();
         let last = [failed([10, 0, 0, 9], 1, &[]), failed([10, 0, 0, 8], 30, &["ada", "bob", "eve"])];
         driver.apply(Command::RecordFailedLogins(last.to_vec())).unwrap();
-        let told = driver.events(|kind| matches!(kind, EventKind::LoginFailed(_)));
-        assert!((count / 2..count * 3 / 4).contains(&told.len()), "{}", told.len());
-        assert_eq!(told[0], "12 failed log-ins for `ada` from 10.0.0.9 within a minute");
+        let messages = driver.events(|kind| matches!(kind, EventKind::LoginFailed(_)));
+        assert!((count / 2..count * 3 / 4).contains(&messages.len()), "{}", messages.len());
+        assert_eq!(messages[0], "12 failed log-ins for `ada` from 10.0.0.9 within a minute");
         assert_eq!(
-            told[told.len() - 2..],
+            messages[messages.len() - 2..],
             [
                 "a failed log-in from 10.0.0.9",
                 "30 failed log-ins for `ada`, `bob`, `eve` and others from 10.0.0.8 within a minute",
@@ -117,8 +117,8 @@ mod tests {
         driver.propose(change(LoginEvent::LoggedOut, vec![delete(Kind::Token, "login-1")])).unwrap();
         assert!(driver.propose(change(LoginEvent::LoggedIn, vec![put("web", cluster())])).is_err());
         let events: Vec<_> = driver.state.events_before(None).collect();
-        let told: Vec<&str> = events.iter().map(|event| event.message.as_str()).collect();
-        assert_eq!(told, ["user `ada` logged out", "user `ada` logged in"]);
+        let messages: Vec<&str> = events.iter().map(|event| event.message.as_str()).collect();
+        assert_eq!(messages, ["user `ada` logged out", "user `ada` logged in"]);
         assert_eq!(events[0].origin, origin);
     }
 }

@@ -375,7 +375,7 @@ impl State {
         self.set_wall(wall.max(self.globals.clock.wall));
         self.want_key_above(newest_key);
         self.record_change_of_keys(origin);
-        versioned::doubt_machines(self);
+        versioned::ask_providers_again(self);
         Ok(Reply::Done)
     }
 

@@ -59,7 +59,7 @@ fn a_process_that_starts_again_is_another_session() {
 }
 
 #[test]
-fn what_a_session_was_replaced_for_is_told_as_it_was() {
+fn what_a_session_was_replaced_for_is_reported_as_it_was() {
     let process = |number: u128, session: u128| number << 64 | session;
     for (name, next, expected) in [
         ("the same process", process(7, 2), "could not renew"),

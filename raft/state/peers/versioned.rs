@@ -14,5 +14,5 @@ crate::versioned_rules! {
         = stalls::close_dead_session;
     fn only_monitors(state: &State) -> bool = pace::has_no_work;
     fn keep_queued_messages(state: &mut State) = State::keep_queued_messages;
-    fn doubt_machines(state: &mut State) = State::ask_providers_after_recovery;
+    fn ask_providers_again(state: &mut State) = State::ask_providers_after_recovery;
 }

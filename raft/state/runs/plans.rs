@@ -52,9 +52,9 @@ impl PlanUses {
 }
 
 /// The most steps of a run that a message lists.
-const STEPS_TOLD: usize = 3;
+const STEPS_LISTED: usize = 3;
 /// The most nodes of a step that a message lists.
-const NODES_TOLD: usize = 3;
+const NODES_LISTED: usize = 3;
 
 /// Describes the target of a run's steps, if all have the same.
 pub(crate) fn common_target(steps: &[Planned], scope: &Scope) -> Option<String> {
@@ -65,12 +65,12 @@ pub(crate) fn common_target(steps: &[Planned], scope: &Scope) -> Option<String> 
 
 /// Describes the first actions of a run.
 pub(crate) fn summary(steps: &[Planned]) -> String {
-    let what = steps.iter().take(STEPS_TOLD).map(|Planned { step, action, .. }| match &step.action {
+    let what = steps.iter().take(STEPS_LISTED).map(|Planned { step, action, .. }| match &step.action {
         Some(name) => format!("`{name}` ({})", action.summary()),
         None => format!("`{}`", action.summary()),
     });
     let what = what.collect::<Vec<_>>().join(", ");
-    let more = match steps.len().saturating_sub(STEPS_TOLD) {
+    let more = match steps.len().saturating_sub(STEPS_LISTED) {
         0 => String::new(),
         more => format!(", and {more} more"),
     };
@@ -84,12 +84,12 @@ pub(crate) fn in_full(steps: &[Planned]) -> Option<Revision> {
 
 /// The first nodes by name, and how many more there are.
 fn in_a_row(nodes: &[Name]) -> String {
-    let told: Vec<String> = nodes.iter().take(NODES_TOLD).map(|node| format!("`{node}`")).collect();
-    let more = match nodes.len().saturating_sub(NODES_TOLD) {
+    let listed: Vec<String> = nodes.iter().take(NODES_LISTED).map(|node| format!("`{node}`")).collect();
+    let more = match nodes.len().saturating_sub(NODES_LISTED) {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    format!("nodes {}{more}", told.join(", "))
+    format!("nodes {}{more}", listed.join(", "))
 }
 
 fn place(target: &Target, scope: &Scope) -> Option<String> {

@@ -105,7 +105,7 @@ impl State {
     }
 
     /// The work of a tick: renames some series, and removes the oldest former ones if room is short.
-    pub(crate) fn tend_former_nodes(&mut self) {
+    pub(crate) fn maintain_former_nodes(&mut self) {
         self.series.rename_some(SERIES_MAX);
         self.return_some_series();
         for _ in 0..SERIES_MAX {

@@ -105,7 +105,7 @@ fn a_former_node_is_forgotten_when_the_retention_of_its_samples_ends() {
 }
 
 #[test]
-fn triggers_neither_miss_a_removed_node_nor_take_its_namesake_for_it() {
+fn triggers_neither_miss_a_removed_node_nor_take_a_new_one_of_its_name_for_it() {
     let mut driver = begin(&["web01", "web02"]);
     driver.put("hot", trigger(|trigger| trigger.hold = secs(15)));
     driver.put(

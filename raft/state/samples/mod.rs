@@ -43,7 +43,7 @@ const REASON_BYTES_MAX: usize = 512;
 /// The longest name of an instance, in bytes.
 const INSTANCE_BYTES_MAX: usize = 200;
 /// How often the status of a counter notes again that a quota is full.
-const FULL_SAID_EVERY: Duration = Duration::from_secs(60);
+const FULL_REPORT_INTERVAL: Duration = Duration::from_secs(60);
 /// How often the control plane begins to look for old samples to delete.
 const EXPIRE_INTERVAL: Duration = Duration::from_secs(10);
 const SELDOM_EXPIRE_INTERVAL: Duration = Duration::from_secs(60);
@@ -132,7 +132,7 @@ impl State {
             self.dispatch();
         }
         self.observe(accepted);
-        self.tell_ends(&ends);
+        self.end_gone_series(&ends);
         let dropped = u32::try_from(batch.rows.len()).unwrap_or(u32::MAX) - taken;
         let reason = full.values().min().copied();
         self.note_full(full);
@@ -199,7 +199,7 @@ impl State {
     }
 
     /// Ends what triggers have tracked of the series that are gone, and have not come back since.
-    fn tell_ends(&mut self, ends: &[(SeriesId, f64)]) {
+    fn end_gone_series(&mut self, ends: &[(SeriesId, f64)]) {
         let mut gone = Vec::new();
         for &(id, marker) in ends {
             if !is_stale(marker) {
@@ -273,7 +273,7 @@ impl State {
             let old = self.samples.checks.get(&key);
             let is_known = old
                 .and_then(|old| old.full)
-                .is_some_and(|(old, at)| old == reason && now.since(at) < FULL_SAID_EVERY);
+                .is_some_and(|(old, at)| old == reason && now.since(at) < FULL_REPORT_INTERVAL);
             if is_known {
                 continue;
             }
@@ -503,8 +503,8 @@ fn expire_interval(state: &State) -> Duration {
 }
 
 fn end_in_watches(state: &mut State, gone: &[(SeriesId, Arc<SeriesKey>)]) {
-    state.tell_readers(gone, Watch::end_series);
-    state.tell_readers(gone, Watch::end_places);
+    state.notify_watches(gone, Watch::end_series);
+    state.notify_watches(gone, Watch::end_places);
 }
 
 /// Whether a counter may have series of a whole cluster.
@@ -529,7 +529,7 @@ mod tests {
     use rscaler_series::{KeyRef, Quotas};
 
     #[test]
-    fn a_full_quota_is_told_to_the_client_and_at_the_counter() {
+    fn a_full_quota_is_reported_to_the_client_and_at_the_counter() {
         let mut driver = Driver::with_peers(1);
         driver.fleet(&["web01", "web02", "web03"]);
         driver.state.series_mut().set_quotas(Quotas { all: 16, client: 2, ..Quotas::default() });

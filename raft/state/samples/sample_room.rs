@@ -28,12 +28,12 @@ pub struct SampleRoom {
     pub given_way_at: Option<Timestamp>,
     /// When an event last reported a cut, and when one last reported evicted series. Both happen continuously, so each is reported once a
     /// day.
-    pub(crate) told: [Option<Timestamp>; 2],
+    pub(crate) recorded_at: [Option<Timestamp>; 2],
     /// The number of the last former node.
     pub(crate) departures: u64,
 }
 
-/// Positions in [`SampleRoom::told`].
+/// Positions in [`SampleRoom::recorded_at`].
 const CUT: usize = 0;
 const GIVEN_WAY: usize = 1;
 
@@ -90,7 +90,7 @@ impl State {
         if self.sample_room().is_raised_by(keep_bytes) {
             room.cut_before = None;
         }
-        room.told[CUT] = None;
+        room.recorded_at[CUT] = None;
         self.samples.put_room(room);
     }
 
@@ -103,7 +103,7 @@ impl State {
         self.series.cut(before.0);
         room.cut_before = Some(before);
         let age = FactDetail::Duration(self.globals.clock.wall.since(before));
-        self.record_daily(&mut room.told[CUT], NewFact::new(FactType::SamplesTrimmed).with(age));
+        self.record_daily(&mut room.recorded_at[CUT], NewFact::new(FactType::SamplesTrimmed).with(age));
         self.samples.put_room(room);
         Ok(Reply::Done)
     }
@@ -115,14 +115,14 @@ impl State {
         let mut room = self.room_row();
         room.given_way += count;
         room.given_way_at = Some(self.globals.clock.wall);
-        self.record_daily(&mut room.told[GIVEN_WAY], NewFact::new(FactType::SeriesEvicted));
+        self.record_daily(&mut room.recorded_at[GIVEN_WAY], NewFact::new(FactType::SeriesEvicted));
         self.samples.put_room(room);
     }
 
-    fn record_daily(&mut self, told: &mut Option<Timestamp>, fact: NewFact) {
+    fn record_daily(&mut self, recorded_at: &mut Option<Timestamp>, fact: NewFact) {
         let now = self.globals.clock.wall;
-        if told.is_none_or(|told| told > now || now.since(told) >= DAY) {
-            *told = Some(now);
+        if recorded_at.is_none_or(|recorded_at| recorded_at > now || now.since(recorded_at) >= DAY) {
+            *recorded_at = Some(now);
             self.record(Actor::System, fact);
         }
     }

@@ -34,7 +34,7 @@ pub(super) fn rows() -> Vec<Entry> {
         is_restored: false,
     };
     let history = history(&release).into_iter().chain(records(&release, &has));
-    let doubted = doubted_host(&has);
+    let doubted = unconfirmed_host(&has);
     let hosts = [(name("web01"), has.clone())].into();
     let deleted =
         DeletedRelease { release, job_uid: 4, cluster: name("web"), cluster_uid: 5, hosts, since: at, until };
@@ -143,7 +143,7 @@ fn records(release: &Release, has: &HostRelease) -> Vec<Entry> {
     ]
 }
 
-fn doubted_host(has: &HostRelease) -> Host {
+fn unconfirmed_host(has: &HostRelease) -> Host {
     let reasons = [
         ("a", Unconfirmed::Changing(RunId(8))),
         ("b", Unconfirmed::RolledBack(RunId(8))),

@@ -194,7 +194,7 @@ impl State {
         match measure.source.counter() {
             Some(_) => {
                 self.value_at(measure, node.as_str()).is_none()
-                    && self.series_at(measure, node.as_str()).any(|id| self.was_lately_measured(id))
+                    && self.series_at(measure, node.as_str()).any(|id| self.was_recently_measured(id))
             }
             None => readings
                 .is_some_and(|readings| readings.sign(Purpose::of_rule(position), Some(node)).is_some()),
@@ -202,7 +202,7 @@ impl State {
     }
 
     /// Whether a series has had a sample within a day, and no complete reading has ended it.
-    fn was_lately_measured(&self, id: SeriesId) -> bool {
+    fn was_recently_measured(&self, id: SeriesId) -> bool {
         self.series.latest(id).is_some_and(|(at, _)| self.globals.clock.wall.since(Timestamp(at)) < DAY)
             && self.is_unmeasured(id)
     }

@@ -24,7 +24,7 @@ use rscaler_model::{Cause, Elapsed, Executor, Kind, Name, Needs, Object, Session
 /// How long a peer may take to begin a task before the task is assigned again.
 const START_GRACE: Duration = Duration::from_secs(30);
 /// How long a message that is probably outdated is delayed before it is checked again.
-const DOUBT_PAUSE: Duration = Duration::from_secs(2);
+const OUTDATED_PAUSE: Duration = Duration::from_secs(2);
 
 /// A peer that could take tasks.
 struct Taker {
@@ -92,8 +92,8 @@ impl State {
             let Some((line, needs)) = self.line_of(id) else { break };
             if self.holds_attempt(id) {
                 self.unqueue(id);
-                self.tasks.delay(id, now + DOUBT_PAUSE);
-                self.enqueue(id, now + DOUBT_PAUSE);
+                self.tasks.delay(id, now + OUTDATED_PAUSE);
+                self.enqueue(id, now + OUTDATED_PAUSE);
                 continue;
             }
             let able: Vec<Candidate> = able_takers(&takers, &needs).collect();

@@ -19,7 +19,7 @@ pub(crate) const TASKS_PER_NODE_MAX: u32 = 4;
 /// triggers.
 const TASKS_OF_OWNER_MAX: u32 = TASKS_PER_NODE_MAX - 1;
 /// The most entries in `TaskQueue::candidates`.
-const TURNS_MAX: usize = 8;
+const CANDIDATES_MAX: usize = 8;
 
 /// The key of the line in which a task waits.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -95,7 +95,7 @@ impl TaskQueue {
             }
             Entry::Occupied(mut entry) => _ = entry.get_mut().tasks.insert(task),
         }
-        self.look_again(line);
+        self.mark_changed(line);
     }
 
     pub(crate) fn remove(&mut self, line: &Line, task: TaskId) {
@@ -106,7 +106,7 @@ impl TaskQueue {
             {
                 count_down(&mut self.needs, &waiting.needs);
             }
-            self.look_again(line);
+            self.mark_changed(line);
         }
     }
 
@@ -115,7 +115,7 @@ impl TaskQueue {
         *self.given.entry(line.owner.clone()).or_default() += 1;
         let Some(node) = &line.node else { return };
         *self.acting.entry(node.clone()).or_default().entry(line.owner.clone()).or_default() += 1;
-        self.look_again(line);
+        self.mark_changed(line);
     }
 
     /// Stops counting a task of the line that the peer no longer has.
@@ -128,13 +128,13 @@ impl TaskQueue {
                 self.acting.remove(node);
             }
         }
-        self.look_again(line);
+        self.mark_changed(line);
     }
 
     /// The next task, without those whose needs are in `full`.
     pub(crate) fn next(&mut self, full: &BTreeSet<Needs>) -> Option<TaskId> {
         if !self.candidates.contains_key(full) {
-            if self.candidates.len() >= TURNS_MAX {
+            if self.candidates.len() >= CANDIDATES_MAX {
                 self.candidates.clear();
             }
             let changed = self.lines.keys().map(Line::group).collect();
@@ -143,10 +143,12 @@ impl TaskQueue {
         let candidates = self.candidates.get_mut(full)?;
         candidates.settle(|group| next_at(&self.lines, &self.acting, group, full));
         let given = &self.given;
-        let turn = |(owner, tasks): (&RunOwner, &BTreeSet<TaskId>)| {
-            Some((given.get(owner).copied().unwrap_or(0), *tasks.first()?))
-        };
-        candidates.heads_of.iter().filter_map(turn).min().map(|(_, task)| task)
+        // The owner with the fewest active tasks goes first. Among equal owners, the oldest task does.
+        let ranked = candidates
+            .heads_of
+            .iter()
+            .filter_map(|(owner, tasks)| Some((given.get(owner).copied().unwrap_or(0), *tasks.first()?)));
+        ranked.min().map(|(_, task)| task)
     }
 
     /// Whether a node has as many active tasks as it may have, of all owners together or of this one.
@@ -189,10 +191,11 @@ impl TaskQueue {
         *self.needs.entry(needs.clone()).or_default() += 1;
         let before = std::mem::replace(&mut waiting.needs, needs);
         count_down(&mut self.needs, &before);
-        self.look_again(line);
+        self.mark_changed(line);
     }
 
-    fn look_again(&mut self, line: &Line) {
+    /// Makes the next search choose the first task of this line's group again.
+    fn mark_changed(&mut self, line: &Line) {
         for candidates in self.candidates.values_mut() {
             candidates.changed.insert(line.group());
         }

@@ -38,7 +38,7 @@ pub(crate) struct DueRun {
 }
 
 impl State {
-    /// Begins the run of a firing. If the trigger has given up, its receivers are told.
+    /// Begins the run of a firing. If the trigger has given up, its receivers are notified.
     pub(crate) fn begin_run_of(&mut self, due: &DueRun) -> Result<RunId, Rejection> {
         let alert = versioned::alert_of_due(self, due);
         if let Err(why) = self.check_rate_limits(due) {
@@ -161,11 +161,11 @@ impl State {
         let triggers = self.triggers.due_of.iter();
         let mut next: BTreeSet<(EventId, Name)> =
             triggers.filter_map(|(trigger, due)| Some((*due.first()?, trigger.clone()))).collect();
-        let mut looked_at = 0;
-        while looked_at < BEGUN_MAX
+        let mut checked = 0;
+        while checked < BEGUN_MAX
             && let Some((id, trigger)) = next.pop_first()
         {
-            looked_at += 1;
+            checked += 1;
             if self.begin_due_run(id) {
                 let oldest =
                     self.triggers.due_of.get(&trigger).and_then(|due| due.range(EventId(id.0 + 1)..).next());

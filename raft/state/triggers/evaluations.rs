@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Around, versioned};
+use super::{WatchEnvironment, versioned};
 use crate::limits::ALERTS_BYTES;
 use crate::text::shorten;
 use crate::{Notice, State};
@@ -126,7 +126,7 @@ impl State {
             absent.iter().filter(|id| present.iter().all(|(other, _)| other != *id)).map(|id| (*id, false)),
         );
         let Some(mut watch) = self.triggers.watching.watches.remove(name) else { return };
-        let around = Around::new(self);
+        let environment = WatchEnvironment::new(self);
         let mut found = Vec::new();
         let mut ended = Vec::new();
         let mut clusters = BTreeMap::new();
@@ -149,7 +149,7 @@ impl State {
             {
                 clusters.insert(Some(key), cluster.clone());
             }
-            watch.set_phase(subject, phase, at, &around, &mut found);
+            watch.set_phase(subject, phase, at, &environment, &mut found);
         }
         self.triggers.watching.watches.insert(name.clone(), watch);
         self.carry_out_with_clusters(

@@ -26,10 +26,10 @@ pub(crate) fn why(
     evidence: &[Evidence],
     state: Option<&State>,
 ) -> String {
-    let told = compared(conditions, evidence)
+    let descriptions = compared(conditions, evidence)
         .into_iter()
-        .map(|(one, condition)| tell(conditions, node, one, condition, state));
-    told.collect::<Vec<_>>().join(" and ")
+        .map(|(one, condition)| describe(conditions, node, one, condition, state));
+    descriptions.collect::<Vec<_>>().join(" and ")
 }
 
 /// The samples that were compared, each with its condition. With `match: all` one for each condition, otherwise only the one
@@ -61,7 +61,7 @@ fn is_met(condition: &Condition, one: &Evidence) -> bool {
         && one.value.is_some_and(|value| condition.op.holds(value, condition.threshold))
 }
 
-fn tell(
+fn describe(
     conditions: &Conditions,
     node: Option<&Name>,
     one: &Evidence,

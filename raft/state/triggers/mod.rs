@@ -81,15 +81,15 @@ pub(crate) struct Watching {
 }
 
 /// The state as the [`Environment`] of watches.
-pub(super) struct Around<'a> {
+pub(super) struct WatchEnvironment<'a> {
     state: &'a State,
     /// Filled when it is first needed.
     windows: OnceCell<OpenWindows<'a>>,
 }
 
-impl<'a> Around<'a> {
-    pub(super) fn new(state: &'a State) -> Around<'a> {
-        Around { state, windows: OnceCell::new() }
+impl<'a> WatchEnvironment<'a> {
+    pub(super) fn new(state: &'a State) -> WatchEnvironment<'a> {
+        WatchEnvironment { state, windows: OnceCell::new() }
     }
 
     pub(super) fn windows(&self) -> &OpenWindows<'a> {
@@ -97,7 +97,7 @@ impl<'a> Around<'a> {
     }
 }
 
-impl Environment for Around<'_> {
+impl Environment for WatchEnvironment<'_> {
     fn wall(&self) -> Timestamp {
         self.state.globals.clock.wall
     }
@@ -182,14 +182,14 @@ impl State {
         let mut found = Vec::new();
         let mut changed = BTreeSet::new();
         let mut out = Vec::new();
-        let around = Around::new(self);
+        let environment = WatchEnvironment::new(self);
         for (id, at, value) in &accepted {
             let readers = self.readers_of(&mut watching, *id);
             // This turns a negative zero into zero, as the series store does.
             let sample = Sample { at: Timestamp(*at), value: value + 0.0 };
             for name in readers.iter() {
                 let Some(watch) = watching.watches.get_mut(name) else { continue };
-                watch.sample(*id, sample, &around, &mut out);
+                watch.sample(*id, sample, &environment, &mut out);
                 if watch.has_changes() {
                     changed.insert(name.clone());
                 }
@@ -213,15 +213,15 @@ impl State {
         let mut found = Vec::new();
         let mut changed = BTreeSet::new();
         let mut out = Vec::new();
-        let around = Around::new(self);
+        let environment = WatchEnvironment::new(self);
         for (name, watch) in &mut watching.watches {
             if found.len() >= TRIGGER_EVENTS_MAX {
                 break;
             }
-            if watch.next_tick() > around.wall() {
+            if watch.next_tick() > environment.wall() {
                 continue;
             }
-            watch.tick(&around, &mut out);
+            watch.tick(&environment, &mut out);
             if watch.has_changes() {
                 changed.insert(name.clone());
             }
@@ -491,13 +491,13 @@ impl State {
     /// Resets subjects to `Ok`, so that they can fire again. This is not a recovery, so it records no event.
     pub(crate) fn forget_subjects(&mut self, name: &Name, subjects: impl Iterator<Item = Subject>) {
         let Some(mut watch) = self.triggers.watching.watches.remove(name) else { return };
-        let around = Around::new(self);
+        let environment = WatchEnvironment::new(self);
         let mut results = Vec::new();
         let mut units = Vec::new();
         for subject in subjects {
             results.extend(if let Subject::Result { id, .. } = subject { Some(id) } else { None });
             units.push((name.clone(), watch.unit_of(&subject)));
-            watch.set_phase(subject, Phase::Ok, around.wall(), &around, &mut Vec::new());
+            watch.set_phase(subject, Phase::Ok, environment.wall(), &environment, &mut Vec::new());
         }
         self.triggers.watching.watches.insert(name.clone(), watch);
         self.store_changes([name.clone()]);
@@ -521,24 +521,24 @@ impl State {
 
     /// The state of a trigger and of everything that it watches. Has to look at all of it.
     pub fn trigger_state(&self, name: &Name) -> Option<TriggerReport> {
-        self.trigger_report(name, |watch, around| watch.report(around))
+        self.trigger_report(name, |watch, environment| watch.report(environment))
     }
 
     /// The state of a trigger, with only those of its subjects that are not ok.
     pub fn trigger_summary(&self, name: &Name) -> Option<TriggerReport> {
-        self.trigger_report(name, |watch, around| watch.summary(around))
+        self.trigger_report(name, |watch, environment| watch.summary(environment))
     }
 
     fn trigger_report(
         &self,
         name: &Name,
-        report: impl Fn(&Watch, &Around<'_>) -> TriggerReport,
+        report: impl Fn(&Watch, &WatchEnvironment<'_>) -> TriggerReport,
     ) -> Option<TriggerReport> {
         let trigger = self.trigger(name)?;
         let Some(watch) = self.working_watch(name) else {
             return Some(TriggerReport::unwatched(trigger.enabled));
         };
-        let mut report = report(watch, &Around::new(self));
+        let mut report = report(watch, &WatchEnvironment::new(self));
         if trigger.expression().is_some() {
             self.add_results_to(name, &mut report);
         }

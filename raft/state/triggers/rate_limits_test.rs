@@ -65,7 +65,7 @@ fn hosts_take_turns_and_one_that_has_recovered_meanwhile_is_left_alone() {
 }
 
 #[test]
-fn a_trigger_gives_up_tells_a_person_and_repairs_again_after_the_period() {
+fn a_trigger_gives_up_notifies_a_person_and_repairs_again_after_the_period() {
     for (is_per_node, of_other) in [(false, &NONE[..]), (true, &["web02"])] {
         let give_up = Some(GiveUp { after: 2, within: secs(600), is_per_node });
         let mut driver = driver(vec![on_node("tidy")], None, give_up);
@@ -198,7 +198,7 @@ fn a_second_alert_of_a_host_does_not_claim_the_run_of_the_first() {
 }
 
 #[test]
-fn a_failed_repair_is_told_by_the_routes_and_one_by_hand_needs_its_labels() {
+fn a_failed_repair_is_reported_by_the_routes_and_one_by_hand_needs_its_labels() {
     let mut driver = driver(vec![on_node("tidy")], None, None);
     driver
         .change_settings(|settings| settings.routes = [(name("tell"), "node=web02".parse().unwrap())].into())

@@ -344,7 +344,7 @@ fn a_firing_names_the_values_that_were_compared() {
 }
 
 #[test]
-fn a_window_that_takes_over_from_another_is_named_and_told_once() {
+fn a_window_that_takes_over_from_another_is_named_and_reported_once() {
     let mut driver = watched(|_| ());
     driver.put("early", window(WindowScope::Cluster(name("web")), 0, 30));
     driver.put("late", window(WindowScope::Cluster(name("web")), 20, 60));

@@ -421,14 +421,14 @@ impl State {
         for (id, _) in gone {
             self.triggers.watching.readers.remove(id);
         }
-        self.tell_readers(gone, Watch::remove_series);
+        self.notify_watches(gone, Watch::remove_series);
     }
 
     /// Tells the watches that read these series what has happened to them.
-    pub(crate) fn tell_readers(
+    pub(crate) fn notify_watches(
         &mut self,
         series: &[(SeriesId, Arc<SeriesKey>)],
-        tell: fn(&mut Watch, SeriesId, Timestamp, &mut Vec<TriggerEvent>),
+        notify: fn(&mut Watch, SeriesId, Timestamp, &mut Vec<TriggerEvent>),
     ) {
         let now = self.globals.clock.wall;
         let mut found = WatchResults::default();
@@ -436,7 +436,7 @@ impl State {
             for name in self.objects.triggers_reading().get(&*key.counter).into_iter().flatten() {
                 let Some(watch) = self.triggers.watching.watches.get_mut(name) else { continue };
                 let mut out = Vec::new();
-                tell(watch, *id, now, &mut out);
+                notify(watch, *id, now, &mut out);
                 found.events.extend(out.into_iter().map(|event| (name.clone(), event)));
                 if watch.has_changes() {
                     found.changed.insert(name.clone());

@@ -66,7 +66,7 @@ fn seen(driver: &mut Driver, seconds: i64) -> Vec<String> {
 }
 
 #[test]
-fn a_window_for_messages_lets_the_steps_run_and_tells_at_its_end_what_still_fires() {
+fn a_window_for_messages_lets_the_steps_run_and_notifies_at_its_end_what_still_fires() {
     let mut driver = driver();
     driver.put("mute", only(WindowPart::Messages, hot(), 100));
     load(&mut driver, "web01", 5.0);
@@ -75,7 +75,7 @@ fn a_window_for_messages_lets_the_steps_run_and_tells_at_its_end_what_still_fire
 }
 
 #[test]
-fn a_window_for_steps_tells_at_once_and_runs_them_once_at_its_end() {
+fn a_window_for_steps_notifies_at_once_and_runs_them_once_at_its_end() {
     let mut driver = driver();
     driver.put("mute", only(WindowPart::Steps, hot(), 30));
     load(&mut driver, "web01", 5.0);

@@ -105,7 +105,7 @@ fn a_balancer_that_hangs_delays_no_other() {
 }
 
 #[test]
-fn only_the_balancer_that_fails_is_told_again_until_it_is_removed() {
+fn only_the_balancer_that_fails_is_updated_again_until_it_is_removed() {
     let mut driver = site(vec![on_edge("write"), on_edge("reload")]);
     cordon(&mut driver, "a", None);
     succeed(&mut driver, "lb2");
@@ -195,7 +195,7 @@ fn move_host(driver: &mut Driver) {
 }
 
 #[test]
-fn a_balancer_is_told_again_if_it_may_have_lost_its_list() {
+fn a_balancer_is_updated_again_if_it_may_have_lost_its_list() {
     type Case = (&'static str, fn(&mut Driver), &'static [&'static str]);
     let cases: [Case; 13] = [
         ("idle", |driver| driver.pass(10_000), &[]),

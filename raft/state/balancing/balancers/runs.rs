@@ -34,7 +34,7 @@ pub(crate) fn apply(state: &mut State, planned: &BalancerChanges) {
                 record.sent = members.clone();
                 record.defers_drain = !phased.is_empty();
                 let steps = steps(state, cluster, &record, entries, phased, "list");
-                tell(state, cluster, record, &steps, *reason);
+                begin_update(state, cluster, record, &steps, *reason);
             }
             BalancerChange::Drain(entries) => {
                 let steps = steps(state, cluster, &record, entries, entries, "drain");
@@ -100,7 +100,13 @@ fn steps(
     steps
 }
 
-fn tell(state: &mut State, cluster: &Name, mut record: BalancerRecord, steps: &[Step], reason: TellReason) {
+fn begin_update(
+    state: &mut State,
+    cluster: &Name,
+    mut record: BalancerRecord,
+    steps: &[Step],
+    reason: TellReason,
+) {
     record.since = state.clock().wall;
     // Drop deleted hosts. Otherwise the set would keep growing while a balancer fails, which may last for weeks.
     record.listed.retain(|node| state.node(node).is_some());

@@ -36,7 +36,7 @@ const BEFORE_PLANS: Rules = Rules {
     absences: State::old_absences,
     members: State::old_members,
     has_other_members: |state, cluster, _| balancers::has_members(state, cluster),
-    needs_sign: State::old_awaits_health,
+    needs_reading: State::old_awaits_health,
     is_capacity: |state, node| !state.is_set_aside(node),
     has_fault,
     ..BEFORE_GUARD

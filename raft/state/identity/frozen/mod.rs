@@ -19,7 +19,9 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 
 /// A person's rename needs no key check, a shared key confirms a host's name, and a name keeps its cordon under any key.
 const BEFORE_HOST_IDENTITY: Rules = Rules {
-    may_have_heir: |state, deleted, changes| !changes.arrived.is_empty() || has_orders(state, &deleted.name),
+    may_have_new_host: |state, deleted, changes| {
+        !changes.arrived.is_empty() || has_orders(state, &deleted.name)
+    },
     await_proof,
     pass_to_copy: |state, index, _, departure, copy| departure.give_orders(state, index, copy),
     may_be_former_machine,
@@ -28,21 +30,27 @@ const BEFORE_HOST_IDENTITY: Rules = Rules {
     revoke_keys: |state, host| _ = state.identity.end_arrival(host),
 };
 
-fn await_proof(state: &mut State, changes: &HostChanges, number: u64, departure: &Departure, heir: &Name) {
+fn await_proof(
+    state: &mut State,
+    changes: &HostChanges,
+    number: u64,
+    departure: &Departure,
+    new_host: &Name,
+) {
     let just_departed = changes.departed.get(&number);
-    let is_renamed = departure.name != *heir;
+    let is_renamed = departure.name != *new_host;
     if is_renamed && let Some(old) = just_departed {
         // Its address is in the balancers already, so it goes on serving. Its key corrects a wrong guess of an inventory.
         let is_checked = changes.is_by_person
             || departure.is_trusted()
-            || has_pinned_key(state, heir)
+            || has_pinned_key(state, new_host)
             || departure.stay.releases.is_empty();
         if is_checked && let Some(service) = &old.service {
-            inheritance::continue_service(state, heir, &departure.stay, service);
+            inheritance::continue_service(state, new_host, &departure.stay, service);
         }
         if departure.cause == DepartureCause::Unlisted {
             // If this is a new machine at a reused address, the old keys would lock it out.
-            let keys = state.take_host_keys_of(heir);
+            let keys = state.take_host_keys_of(new_host);
             state.pass_on_host_keys(keys.filter(|recorded| recorded.path != departure.path));
         }
     }
@@ -50,7 +58,7 @@ fn await_proof(state: &mut State, changes: &HostChanges, number: u64, departure:
     if is_settled || departure.keys.is_empty() {
         state.identity.remove(number);
     } else {
-        await_key(state, heir, Some(number));
+        await_key(state, new_host, Some(number));
     }
 }
 

@@ -58,24 +58,24 @@ fn is_cloned(state: &State, departure: &Departure, path: &HostPath, key: &str) -
     state.paths_with_key(key).any(|other| other != path && *other != departure.path)
 }
 
-/// Takes the facts of a departure from an heir that is another machine. `found` is the departure that the reported key belongs to.
-/// Returns the heir's name and the departed name, if the incidents must move back.
+/// Takes the facts of a departure from a new host that is another machine. `found` is the departure that the reported key belongs to.
+/// Returns the new host's name and the departed name, if the incidents must move back.
 fn disinherit(state: &mut State, number: u64, found: Option<u64>) -> Option<(Name, Name)> {
-    let heir = state.identity.departures.get_mut(&number)?.heir.take()?;
+    let new_host = state.identity.departures.get_mut(&number)?.new_host.take()?;
     let departure = state.identity.departures.get(&number).cloned()?;
-    if heir == departure.name && found.is_none() {
+    if new_host == departure.name && found.is_none() {
         // The machine was installed anew. The person who has cordoned or muted it may still be working on it.
-        if !state.releases_on(&heir).is_empty() {
-            crate::releases::installed::note_rebuild(state, &heir);
+        if !state.releases_on(&new_host).is_empty() {
+            crate::releases::installed::note_rebuild(state, &new_host);
         }
         return None;
     }
-    mutes::take(state, &departure, &heir);
-    inheritance::take_orders(state, &heir, &departure.stay);
-    take_releases(state, &heir);
-    if found.is_some() && state.host_keys(&heir) == departure.keys {
-        state.forget_host_keys(&heir);
+    mutes::take(state, &departure, &new_host);
+    inheritance::take_orders(state, &new_host, &departure.stay);
+    take_releases(state, &new_host);
+    if found.is_some() && state.host_keys(&new_host) == departure.keys {
+        state.forget_host_keys(&new_host);
     }
-    await_key(state, &heir, None);
-    Some((heir, departure.name.clone()))
+    await_key(state, &new_host, None);
+    Some((new_host, departure.name.clone()))
 }

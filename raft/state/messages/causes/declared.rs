@@ -113,7 +113,7 @@ impl<'a> DeclaredCauses<'a> {
             reaches.iter().flat_map(|reach| self.ended.get(reach)).max_by_key(|(at, _)| *at)?;
         let clock = self.state.clock();
         let left = grace(row).checked_sub(clock.wall.since(*ended))?;
-        let is_effect = row.told == alerts::Phase::Ok && self.began(trigger, row) <= *ended;
+        let is_effect = row.reported == alerts::Phase::Ok && self.began(trigger, row) <= *ended;
         is_effect.then(|| Inhibition { until: Some(clock.elapsed + left), ..cause.clone() })
     }
 

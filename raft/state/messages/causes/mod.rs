@@ -12,7 +12,7 @@
 //! a failed run ---------> the hosts that it could not reach
 //! ```
 //!
-//! A muted cause counts, because a person who mutes it does not want its effects instead. In any doubt both alerts are sent.
+//! A muted cause counts, because a person who mutes it does not want its effects instead. If it is uncertain, both alerts are sent.
 //! `components` knows the dependencies, and `reports` finds the alert that reports one.
 
 #[cfg(test)]
@@ -174,7 +174,7 @@ impl<'a> Search<'a> {
 
     /// Whether the first message about a row waits for another peer to take over.
     pub(super) fn is_disputed(&self, row: &AlertRow) -> bool {
-        row.told == alerts::Phase::Ok
+        row.reported == alerts::Phase::Ok
             && row.alert().is_some_and(|alert| self.reachability.is_disputed(alert, row.detail.at))
     }
 
@@ -188,7 +188,7 @@ impl<'a> Search<'a> {
     ) -> Option<Inhibition> {
         let Some((series, _)) = row.open_series() else { return earlier };
         let phase = self.state.phase_of(self.trigger, &series.subject);
-        let is_sent = row.told != alerts::Phase::Ok;
+        let is_sent = row.reported != alerts::Phase::Ok;
         let effect = Effect::new(self.state, self.trigger, self.role, &series.alert, phase, is_sent);
         if let Some(cause) = effect.and_then(|effect| self.cause_of(&effect, &series.alert)) {
             return Some(cause);

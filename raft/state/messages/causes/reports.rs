@@ -138,7 +138,7 @@ impl<'a> Reports<'a> {
         // other, and one message names them all.
         if let Some(node) = &report.alert.node
             && report.failure.is_some()
-            && report.uninhibited_row(self.state).is_some_and(|row| row.told != alerts::Phase::Ok)
+            && report.uninhibited_row(self.state).is_some_and(|row| row.reported != alerts::Phase::Ok)
         {
             reported.extend(checks::blocking_jump(self.state, node).cloned().map(Component::Path));
         }
@@ -285,7 +285,9 @@ impl Report<'_> {
                 .as_ref()
                 .zip(effect.alert.cluster.as_ref())
                 .is_none_or(|(own, other)| own == other)
-            && self.uninhibited_row(state).is_some_and(|row| row.has_fired || row.told != alerts::Phase::Ok)
+            && self
+                .uninhibited_row(state)
+                .is_some_and(|row| row.has_fired || row.reported != alerts::Phase::Ok)
     }
 
     fn fires_in_time(&self, effect: &Effect<'_>) -> bool {

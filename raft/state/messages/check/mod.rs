@@ -22,7 +22,7 @@ use rscaler_model::{
     TaskId, Timestamp, WindowPart, WindowScope, holds::TriggerHold,
 };
 
-pub(super) use self::outdated::is_in_doubt;
+pub(super) use self::outdated::is_probably_outdated;
 use self::runs::HostOutages;
 pub(super) use self::runs::{Verdict, unreached_hosts};
 pub use self::sentence::why_not_notified;
@@ -147,7 +147,7 @@ impl<'a> Check<'a> {
 /// Whether a task would send a message that the planner is about to withdraw.
 pub(super) fn holds_attempt(state: &State, id: TaskId) -> bool {
     let run = state.task(id).and_then(|task| state.run(task.run));
-    run.is_some_and(|run| Check::new(state).objection(run).is_some()) || is_in_doubt(state, id)
+    run.is_some_and(|run| Check::new(state).objection(run).is_some()) || is_probably_outdated(state, id)
 }
 
 /// Whether a receiver has accepted any message about an incident.

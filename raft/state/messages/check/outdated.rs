@@ -11,13 +11,13 @@ use crate::messages::causes::Reachability;
 use crate::messages::send::line_of;
 
 /// The longest pause between two attempts at a message that is probably outdated.
-const DOUBT_MAX: Duration = Duration::from_secs(180);
+const HOLD_MAX: Duration = Duration::from_secs(180);
 /// Hosts that have failed together usually return together, so a few of them are enough to look at.
 const ALERTS_CHECKED_MAX: usize = 10;
 
 /// Whether a task would wake people with a late message that the planner is about to withdraw. If a network returns, the receiver
 /// answers at once, but the alerts about its hosts end only with their next reading and evaluation.
-pub(in crate::messages) fn is_in_doubt(state: &State, id: TaskId) -> bool {
+pub(in crate::messages) fn is_probably_outdated(state: &State, id: TaskId) -> bool {
     if state.messages.receivers.is_empty() {
         return false;
     }
@@ -30,7 +30,7 @@ pub(in crate::messages) fn is_in_doubt(state: &State, id: TaskId) -> bool {
     let is_late = clock.wall.since(run.created) >= LATE
         || record.failing_since.is_some_and(|at| clock.elapsed.since(at) >= LATE);
     let waited = clock.wall.since(task.history.last().map_or(task.created, |attempt| attempt.finished));
-    if !is_late || waited >= DOUBT_MAX || task.stage.is_some() || reader_of(state, &receiver).is_program() {
+    if !is_late || waited >= HOLD_MAX || task.stage.is_some() || reader_of(state, &receiver).is_program() {
         return false;
     }
     let reachability = Reachability::new(state, &trigger);

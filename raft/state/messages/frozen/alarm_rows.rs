@@ -9,7 +9,7 @@ use rscaler_model::{Detail, Name, WindowPart};
 use crate::State;
 use crate::messages::alerts::{AlertRow, Phase, key_of};
 use crate::triggers::windows::WindowTarget;
-use crate::triggers::{Around, firing};
+use crate::triggers::{WatchEnvironment, firing};
 
 pub(super) fn raise_missing(state: &mut State, name: &Name) {
     let alarms =
@@ -63,9 +63,9 @@ pub(in crate::messages) fn mute_of(
     name: &Name,
     unit: &AlarmKey,
     row: &mut AlertRow,
-    around: &Around<'_>,
+    environment: &WatchEnvironment<'_>,
 ) -> Option<TriggerHold> {
-    let windows = around.windows();
+    let windows = environment.windows();
     let trigger = state.conditions_of(name)?;
     let about =
         WindowTarget { trigger: Some(name), cluster: Some(&trigger.cluster), ..WindowTarget::default() };
@@ -78,7 +78,8 @@ pub(in crate::messages) fn mute_of(
     }
     let is_loud = |node: Option<&Name>| hold_on(node).is_none();
     let watch = state.working_watch(name);
-    let Some((node, evidence)) = watch.and_then(|watch| watch.first_firing(unit, is_loud, around)) else {
+    let Some((node, evidence)) = watch.and_then(|watch| watch.first_firing(unit, is_loud, environment))
+    else {
         return hold_on(row.detail.node.as_ref());
     };
     row.detail = firing::detail(trigger, node, &evidence, state.globals.clock.wall, None);

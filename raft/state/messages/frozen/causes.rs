@@ -111,7 +111,7 @@ pub(super) fn inhibitor<'a>(
 ) -> Inhibitor<'a> {
     let declared =
         if state.has_series_alerts() { DeclaredCauses::new(state, notify) } else { of_alarms(state, notify) };
-    let units = units_told_by_packs(state, trigger, notify);
+    let units = units_reported_by_packs(state, trigger, notify);
     Box::new(move |key: &AlarmKey, row: &mut AlertRow| {
         declared.explain(key, row) || row.alert().and_then(unit_of).is_some_and(|it| units.contains(&it))
     })
@@ -131,7 +131,7 @@ fn of_alarms(state: &State, notify: &Notify) -> DeclaredCauses {
     causes
 }
 
-fn units_told_by_packs(state: &State, trigger: &Name, notify: &Notify) -> BTreeSet<(Name, String)> {
+fn units_reported_by_packs(state: &State, trigger: &Name, notify: &Notify) -> BTreeSet<(Name, String)> {
     let labels = state.object(Kind::Trigger, trigger).map(|it| &it.meta.labels);
     let is_offered = labels.is_some_and(|it| it.contains_key("suggestion") && !it.contains_key("pack"));
     let mut units = BTreeSet::new();

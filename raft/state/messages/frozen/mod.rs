@@ -32,7 +32,7 @@ const BEFORE_ONE_CHECK: Rules = Rules {
     stands_for_host: |_, _, _| false,
     do_containers_explain_servers: |_| false,
     note_silence: causes::note_silence,
-    holds_attempt: check::is_in_doubt,
+    holds_attempt: check::is_probably_outdated,
     is_escalation_answered: |_, _, _, _| false,
     keep_withdrawn: unsent::keep_message_of,
     note_refusal: keep_refused_mail,
@@ -105,6 +105,6 @@ fn keep_key_open(state: &mut State, run: &Run) {
     conversation.set_informed(receiver, key, true);
     // The row goes as soon as it has no alerts, so this can't wait for further news.
     row.news_since = Some(Elapsed(0));
-    row.next_look = Elapsed(0);
+    row.next_review = Elapsed(0);
     state.messages.alerting.insert(trigger.clone(), row);
 }

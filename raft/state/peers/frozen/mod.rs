@@ -18,7 +18,7 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 
 /// A surviving peer trusts its list of machines, a restore drops the queued messages, and peers expect a write with each tick.
 const BEFORE_PLANS: Rules =
-    Rules { doubt_machines: |_| {}, keep_queued_messages: |_| {}, only_monitors: |_| false, ..TODAY };
+    Rules { ask_providers_again: |_| {}, keep_queued_messages: |_| {}, only_monitors: |_| false, ..TODAY };
 
 /// A session ends when its lease runs out, and no other peer resumes its commands.
 const BEFORE_STALLS: Rules = Rules {

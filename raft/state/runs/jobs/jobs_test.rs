@@ -189,7 +189,7 @@ fn a_repeated_delivery_starts_one_run_and_their_rate_is_limited() {
 }
 
 #[test]
-fn alerts_that_are_told_again_and_again_push_no_others_out_of_memory() {
+fn alerts_that_are_reported_again_and_again_push_no_others_out_of_memory() {
     let mut driver = plane(|job| job.overlap = Overlap::Allow);
     let deliver = |ids| start_job("release", |start| start.delivery = Some(Delivery { ids, kept_for: DAY }));
     let first = start(&mut driver, deliver(vec![0]));

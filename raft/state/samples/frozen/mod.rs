@@ -29,7 +29,7 @@ const BEFORE_OLDEST_SAMPLE: Rules = Rules { track_oldest_sample: |_| {}, ..BEFOR
 const BEFORE_INCIDENTS: Rules = Rules {
     measures: |_, counter, node| counter.is_measured_on(node),
     expire_interval: |_| EXPIRE_INTERVAL,
-    end_in_watches: |state, gone| state.tell_readers(gone, Watch::end_series),
+    end_in_watches: |state, gone| state.notify_watches(gone, Watch::end_series),
     ..BEFORE_OLDEST_SAMPLE
 };
 

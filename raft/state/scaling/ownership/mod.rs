@@ -24,7 +24,7 @@ pub use self::inquiries::{
     ends_wait, inquired_owners, inquiries, unconfirmed_clusters, wait_of,
 };
 pub(crate) use self::inquiries::{confirm_hosts, go_on, note_judged};
-pub(crate) use self::restore_verdict::evidence_for;
+pub(crate) use self::restore_verdict::restore_verdict_of;
 use super::tables::MachineRow;
 use crate::history::NewFact;
 use crate::{Notice, State};

@@ -10,8 +10,8 @@ use super::inquiries::{Wait, unanswerable_wait};
 use crate::State;
 use crate::balancing::{balancers, verdict};
 
-/// Returns how much evidence there is that a cluster can continue although its provider does not answer.
-pub(crate) fn evidence_for(state: &State, cluster: &Name) -> RestoreVerdict {
+/// Judges from new readings whether a cluster can continue although its provider does not answer.
+pub(crate) fn restore_verdict_of(state: &State, cluster: &Name) -> RestoreVerdict {
     let Some(wait) = unanswerable_wait(state, cluster) else { return RestoreVerdict::Insufficient };
     let has_provider = wait != Wait::Confirmation;
     let lost_at = state.owners().inquiries.lost_at;

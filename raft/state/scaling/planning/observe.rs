@@ -56,7 +56,7 @@ pub fn observe(state: &State, cluster: &Name) -> Cluster {
         balancers: balancers::observe(state, cluster, addresses.into_iter().collect()),
         releases: crate::releases::observe::observe(state, cluster),
         awaits_provider: ownership::awaits_provider(state, cluster),
-        evidence: ownership::evidence_for(state, cluster),
+        evidence: ownership::restore_verdict_of(state, cluster),
         hosts,
     }
 }
