@@ -84,7 +84,7 @@ impl State {
             _ if !content.needs_node() => return Ok(Vec::new()),
             Target::Named(node) if content.makes_node() => return Ok(vec![node.clone()]),
             Target::Script if let Some(why) = action.why_needs_target() => {
-                return Err(TargetError::ActionNeedsTarget(why.to_string()));
+                return Err(TargetError::ActionNeedsTarget(why));
             }
             _ => {}
         }

@@ -18,7 +18,7 @@ use rscaler_codec::golden::Entry;
 use rscaler_model::testing::name;
 use rscaler_model::*;
 
-pub(super) fn rows() -> Vec<Entry> {
+pub(crate) fn rows() -> Vec<Entry> {
     let at = Timestamp(1);
     let until = Elapsed(300);
     let has = HostRelease { run: RunId(7), values: "v=2".to_string(), is_whole: true, unconfirmed: None };

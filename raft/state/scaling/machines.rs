@@ -453,7 +453,7 @@ impl State {
     }
 
     /// What went wrong in a run, in words: the first task that did not succeed, and the reason.
-    pub(super) fn failure_of(&self, run: RunId) -> String {
+    pub(crate) fn failure_of(&self, run: RunId) -> String {
         let tasks = self.tasks_of(run).into_iter().filter_map(|id| self.task(id));
         let mut ended = tasks.filter(|task| task.finished.is_some() && task.state != TaskState::Succeeded);
         let Some(task) = ended.next() else {
