@@ -11,7 +11,7 @@ use rscaler_handle::aside::aside;
 use rscaler_handle::{Handle, wall_clock};
 use rscaler_lease::Lease;
 use rscaler_model::{Actor, FailureKind, Name};
-use rscaler_observe::opinions::Agenda;
+use rscaler_observe::opinions::RoutesToCheck;
 use rscaler_planners::opinions::{Answer, Duty, View, conclude, duty, is_missed};
 use rscaler_ssh::{CheckEnd, CheckLimits, Error, Urgency};
 use rscaler_state::opinions::is_site;
@@ -74,7 +74,7 @@ impl Progress {
             && self.view
                 == View {
                     own: self.view.own,
-                    is_suspect: self.view.is_suspect,
+                    is_cut_off_elsewhere: self.view.is_cut_off_elsewhere,
                     is_urgent: self.view.is_urgent,
                     ..*view
                 }
@@ -250,7 +250,7 @@ impl Witness {
 
 fn observe(handle: &Handle) -> Vec<(Route, View)> {
     let local = handle.local();
-    let agenda = handle.read(|state| Agenda::of(state, local));
+    let agenda = handle.read(|state| RoutesToCheck::of(state, local));
     let mut views = Vec::new();
     for routes in agenda.routes.chunks(OBSERVED_AT_ONCE) {
         aside(|| {

@@ -157,7 +157,7 @@ impl Crates {
                 Item::Use(import) => {
                     self.import(id, &import.tree, Vec::new(), is_public(&import.attrs, &import.vis))
                 }
-                Item::Macro(invocation) => self.declare(id, stand_in(invocation)),
+                Item::Macro(call) => stand_ins(call).into_iter().for_each(|item| self.declare(id, item)),
                 item => self.declare(id, item),
             }
         }
@@ -234,20 +234,25 @@ fn modules_among(definitions: Vec<Definition>) -> impl Iterator<Item = ModuleId>
     })
 }
 
-/// The main item that one of our macros declares. Without it, the methods of these types would be missed.
-fn stand_in(call: syn::ItemMacro) -> Item {
+/// The main items that one of our macros declares. Without them, the methods and conversions of these types would be missed.
+fn stand_ins(call: syn::ItemMacro) -> Vec<Item> {
     let tokens = &call.mac.tokens;
     let arguments = tokens.to_string();
     let code = match call.mac.path.to_token_stream().to_string().as_str() {
-        "kinds" => return parse_quote!(pub enum Kind { #tokens }),
+        "kinds" => return vec![parse_quote!(pub enum Kind { #tokens })],
         "numeric_id" => format!("pub struct {}(pub u64);", words(&arguments).last().unwrap()),
         "wraps" => {
             let (wrapper, target) = arguments.trim_start_matches("mut ").split_once(':').unwrap();
             format!("impl Deref for {wrapper} {{ type Target = {target}; }}")
         }
-        _ => return Item::Macro(call),
+        "same_fields" => {
+            let api = words(&arguments).next().unwrap();
+            let model = format!("rscaler_model::{api}");
+            format!("impl From<{api}> for {model} {{}} impl From<&{model}> for {api} {{}}")
+        }
+        _ => return Vec::new(),
     };
-    syn::parse_str(&code).unwrap()
+    syn::parse_file(&code).unwrap().items
 }
 
 pub(crate) fn is_public(attrs: &[Attribute], visibility: &Visibility) -> bool {

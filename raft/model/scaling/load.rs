@@ -13,7 +13,7 @@ use crate::{ScalingPolicy, Timestamp, stored};
 
 /// The unit of the times below is the policy's `cooldown_in`, but no more than this.
 const UNIT_MAX: Duration = Duration::from_secs(240);
-/// The time constants of the three estimates. `raft/replication/tests/scaling` measures what they cost.
+/// The time constants of the three estimates. `raft/decide/tests/scaling` measures what they cost.
 const LEVEL_UNITS: f64 = 1.0;
 const TREND_UNITS: f64 = 5.0;
 const NOISE_UNITS: f64 = 10.0;

@@ -187,7 +187,7 @@ async fn memory_and_the_plugin_follow_the_load() {
 async fn read_linux(client: &russh::client::Handle<Client>) -> BTreeMap<String, f64> {
     let outcome = exec_with(client, "sh", rscaler_linux::script(&[]).into_bytes()).await;
     let reading = rscaler_linux::parse(&outcome.stdout, &[]).unwrap();
-    assert_eq!(reading.trouble, None);
+    assert_eq!(reading.warning, None);
     reading.samples.into_iter().map(|(labels, value)| (labels.to_string(), value)).collect()
 }
 

@@ -50,7 +50,7 @@ pub(crate) async fn run(args: AdminTokenArgs) -> Done {
     }
     let token = read_of_peer(dir, FILE).map_err(|error| Failure::Failed(format!("{error:#}")))?;
     eprintln!("use it as RSCALER_TOKEN, for example to set a password with `rscaler user password NAME`");
-    output::say(token.trim())
+    output::print_line(token.trim())
 }
 
 fn cannot_use(dir: &Path, error: std::io::Error) -> Failure {

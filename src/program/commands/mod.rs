@@ -293,7 +293,7 @@ async fn dispatch(cli: Cli) -> Done {
         Command::RecoveryKey(command) => recovery_key::run(&at, format, command).await,
         Command::Resume => backup::resume(&at).await,
         Command::Recover(args) => recover::recover(format, args).await,
-        Command::Completions { shell } => output::say(&complete::script(shell)?),
+        Command::Completions { shell } => output::print_line(&complete::script(shell)?),
         Command::AdminToken(args) => admin_token::run(args).await,
         Command::Backup(args) => backup::backup(&at, args).await,
     }
@@ -319,17 +319,17 @@ async fn run_demo(args: DemoArgs, format: Format) -> Done {
             .await?
         }
         Some(DemoCommand::Load { host, level }) => {
-            output::say(&rscaler_demo::set_load(args.dir.as_deref(), &host, level).await?)?;
+            output::print_line(&rscaler_demo::set_load(args.dir.as_deref(), &host, level).await?)?;
         }
         Some(DemoCommand::Status) => {
             let status = rscaler_demo::status(args.dir.as_deref()).await?;
             match format {
-                Format::Table => output::say(status.to_string().trim_end())?,
+                Format::Table => output::print_line(status.to_string().trim_end())?,
                 _ => output::object(format, &serde_json::to_value(&status).unwrap_or_default())?,
             }
         }
         Some(DemoCommand::Restart { peer }) => {
-            output::say(&rscaler_demo::restart_peer(args.dir.as_deref(), &peer).await?)?
+            output::print_line(&rscaler_demo::restart_peer(args.dir.as_deref(), &peer).await?)?
         }
     }
     Ok(())

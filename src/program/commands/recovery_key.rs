@@ -49,7 +49,7 @@ pub(crate) async fn run(at: &Where, format: Format, command: RecoveryKeyCommand)
         RecoveryKeyCommand::Create { replace } => {
             let key = create(&client, replace).await?;
             if format == Format::Table {
-                output::say(&key.expose())?;
+                output::print_line(&key.expose())?;
             } else {
                 output::object(
                     format,

@@ -28,7 +28,7 @@ pub(super) async fn check_java(machine: &Machine) -> Finding {
     if !machine.had_java {
         return Finding::warning(CHECK, "Java was installed after the peer had started", RESTART);
     }
-    let started = timeout(START_TIMEOUT, rscaler_jvm::probe(&options.program, libjvm)).await;
+    let started = timeout(START_TIMEOUT, async { rscaler_jvm::probe(&options.program, libjvm).await.map_err(|error| error.to_string()) }).await;
     match started.unwrap_or_else(|_| Err("it takes too long".to_string())) {
         Ok(version) => Finding::ok(CHECK, format!("Java {version} starts")),
         Err(why) => Finding::failed(
@@ -59,7 +59,7 @@ pub(super) async fn check_python(machine: &Machine) -> Finding {
 
 async fn try_python(python: &Python) -> Result<Finding, String> {
     const CHECK: &str = "python";
-    let version = python.version().await?;
+    let version = python.version().await.map_err(|error| error.to_string())?;
     let name = format!("Python {}.{}", version.0, version.1);
     Ok(if version < (3, 11) {
         let tools = if version < (3, 9) { "Fabric and Ansible" } else { "Ansible" };

@@ -64,7 +64,7 @@ pub(super) fn scrapes(data: &[u8]) {
 pub(super) fn linux(data: &[u8]) {
     let Ok(reading) = rscaler_linux::parse(data, &["all"]) else { return };
     assert_distinct_and_named(reading.samples.iter().map(|(labels, _)| labels));
-    assert!(!reading.trouble.unwrap_or_default().contains(char::is_control));
+    assert!(!reading.warning.unwrap_or_default().contains(char::is_control));
 }
 
 fn assert_distinct_and_named<'a>(all: impl Iterator<Item = &'a Labels>) {

@@ -221,7 +221,7 @@ impl Runner {
         if sudo {
             request.sudo = Some(Sudo::root(self.targets.sudo_password(node)?));
         }
-        request.patient_bytes = request.output_bytes_max;
+        request.backpressure_bytes = request.output_bytes_max;
         let fence = request.fence.clone();
         let timeout = request.timeout;
         let connection = self.pool.connection(node.as_str(), &endpoint, rscaler_ssh::Urgency::Now).await;

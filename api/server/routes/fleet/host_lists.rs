@@ -76,7 +76,7 @@ async fn parse(mut request: Request) -> Answer {
                 hosts: hosts.into_iter().map(ListedHost::from).collect(),
                 left_out: notes.left_out(),
             },
-            Err(why) => HostList { hosts: Vec::new(), left_out: vec![why] },
+            Err(why) => HostList { hosts: Vec::new(), left_out: vec![why.to_string()] },
         })
     });
     parsed.await.map_err(|error| Problem::internal(&error))?

@@ -60,7 +60,7 @@ async fn convert(mut request: Request) -> Answer {
         let source = serde_json::from_slice(&body).map(GrafanaDashboard);
         let source = source.map_err(|error| Problem::malformed(format!("this is not JSON: {error}")))?;
         let converted = rscaler_grafana::convert(&source.0, &jobs, Some(&stored));
-        reply::ok(&converted.map_err(|why| Problem::field("", why))?)
+        reply::ok(&converted.map_err(|why| Problem::field("", why.to_string()))?)
     });
     converted.await.map_err(|error| Problem::internal(&error))?
 }

@@ -252,7 +252,7 @@ fn show_give_up(give_up: rscaler_model::GiveUp) -> GiveUp {
 fn template_errors(field: &str, texts: &BTreeMap<String, String>) -> impl Iterator<Item = FieldError> {
     texts.iter().filter_map(move |(name, text)| {
         let name = name.replace('~', "~0").replace('/', "~1");
-        Some(FieldError::new(format!("/{field}/{name}"), Template::parse(text).err()?))
+        Some(FieldError::new(format!("/{field}/{name}"), Template::parse(text).err()?.to_string()))
     })
 }
 

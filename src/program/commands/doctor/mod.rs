@@ -59,7 +59,7 @@ struct Report {
 
 pub(crate) async fn run(at: &Where, format: Format, args: DoctorArgs) -> Done {
     let listed = async {
-        let client = connection::open_hurried(at)?;
+        let client = connection::open_without_retries(at)?;
         let peers = client.peers().await?;
         Ok::<_, Failure>((client, peers))
     };
@@ -81,7 +81,7 @@ pub(crate) async fn run(at: &Where, format: Format, args: DoctorArgs) -> Done {
     let status = findings.iter().map(|finding| finding.status).max().unwrap_or(Status::Ok);
     let report = Report { status, findings };
     let shown = match format {
-        Format::Table => output::say(&text(&report.findings)),
+        Format::Table => output::print_line(&text(&report.findings)),
         _ => output::object(format, &report),
     };
     // The status counts even if nobody reads the text, as in `rscaler doctor | head`.

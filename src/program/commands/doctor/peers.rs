@@ -196,7 +196,7 @@ async fn check_apis(at: &Where, all: &[Peer]) -> Vec<(Vec<Finding>, Readiness)> 
 /// Connects to a peer as a client would, but without the token.
 async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, Readiness) {
     let place = at.resolve().map(|place| Context { api: peer.api.clone(), token: None, ..place });
-    let Ok(client) = place.and_then(connection::connect_hurried) else {
+    let Ok(client) = place.and_then(connection::connect_without_retries) else {
         let message = format!("its address `{}` is not a URL", peer.api);
         return (vec![Finding::failed("peers", message, "correct its setting `api_url`")], Readiness::Silent);
     };

@@ -270,7 +270,7 @@ impl Installation {
                 return Ok(Err(ended));
             }
             let local = self.local_context(config)?;
-            match connection::connect_hurried(local.clone())?.ready().await {
+            match connection::connect_without_retries(local.clone())?.ready().await {
                 Err(error @ Error::Untrusted(_)) => Ok(Err(error.into())),
                 Err(error) => Err(error.into()),
                 Ok(()) => Ok(Ok(local)),

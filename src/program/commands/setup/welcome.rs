@@ -63,6 +63,6 @@ impl Welcome {
             rows.push(("Command line", format!("log in with `rscaler login {FIRST_USER}`")));
         }
         let rows: String = rows.iter().map(|(label, text)| format!("\n  {label:<14}{text}")).collect();
-        output::say(&format!("{outcome} The peer runs, and starts with this machine.\n{rows}"))
+        output::print_line(&format!("{outcome} The peer runs, and starts with this machine.\n{rows}"))
     }
 }

@@ -2,7 +2,7 @@
 //! [`rscaler_decide::scale`] keep their promises, and they are compared with the documented rules of other autoscalers.
 //! rscaler decides at each sample, every ten seconds; the others see one value a minute.
 //!
-//! `HISTORIES=100000 cargo test --release --package rscaler-replication --test scaling -- --nocapture` runs more histories and prints the comparison.
+//! `HISTORIES=100000 cargo test --release --package rscaler-decide --test scaling -- --nocapture` runs more histories and prints the comparison.
 #![allow(clippy::unwrap_used)]
 
 mod others;
