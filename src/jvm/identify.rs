@@ -36,7 +36,7 @@ impl Jvms {
         let builtin = Builtin::new(|_| true);
         let metrics = builtin.metrics(&self.scrape(jvm, address, builtin.request(), limit).await?);
         if metrics.samples.is_empty() {
-            return Err(Fault::no_metrics(metrics.trouble));
+            return Err(Fault::no_metrics(metrics.problem));
         }
         let is_tomcat =
             metrics.samples.iter().any(|(labels, _)| labels.name().starts_with("tomcat_threadpool_"));
@@ -46,16 +46,16 @@ impl Jvms {
         let version = version.filter(|version| version != "unknown");
         let has_heap = metrics.samples.iter().any(|(labels, _)| labels.name() == "jvm_memory_used_bytes");
         let no_heap = (!has_heap && !address.route.has_jmx()).then(|| NO_HEAP.to_string());
-        Ok(Identity { version, is_tomcat, warning: metrics.trouble.or(no_heap) })
+        Ok(Identity { version, is_tomcat, warning: metrics.problem.or(no_heap) })
     }
 }
 
 impl Fault {
-    /// The fault of an agent that answers, but with none of the usual metrics. `trouble` is the reason that it gave.
-    pub fn no_metrics(trouble: Option<String>) -> Fault {
+    /// The fault of an agent that answers, but with none of the usual metrics. `problem` is the reason that it gave.
+    pub fn no_metrics(problem: Option<String>) -> Fault {
         Fault::new(
             FaultKind::Unreachable,
-            trouble.as_deref().unwrap_or("it shows none of the MBeans of a JVM"),
+            problem.as_deref().unwrap_or("it shows none of the MBeans of a JVM"),
         )
     }
 }

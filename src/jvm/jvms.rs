@@ -443,7 +443,7 @@ fn clean_answer(secrets: &mut Secrets, mut answer: Answer) -> Answer {
             text.into_iter().chain(row).for_each(|text| *text = secrets.clean_text(text));
         }
     }
-    answer.trouble = answer.trouble.map(|text| Fault::unavailable(text).cleaned(secrets).text);
+    answer.problem = answer.problem.map(|text| Fault::unavailable(text).cleaned(secrets).text);
     answer
 }
 

@@ -236,7 +236,7 @@ impl<'a> Reader<'a> {
             answer.deadlocked = Some([self.number()?, self.number()?]);
         }
         answer.states = (0..self.number()?).map(|_| self.text().zip(self.number())).collect::<Option<_>>()?;
-        answer.trouble = Some(self.text()?).filter(|trouble| !trouble.is_empty());
+        answer.problem = Some(self.text()?).filter(|problem| !problem.is_empty());
         Some(answer)
     }
 

@@ -138,7 +138,7 @@ impl Builtin {
                 samples.push((Labels::new([(NAME, STATE), ("state", state)]), count.into()));
             }
         }
-        Metrics { samples, metadata: Vec::new(), trouble: answer.trouble.clone() }
+        Metrics { samples, metadata: Vec::new(), problem: answer.problem.clone() }
     }
 }
 

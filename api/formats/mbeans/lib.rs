@@ -49,7 +49,7 @@ pub struct Answer {
     /// How many threads are in each state that occurs.
     pub states: BTreeMap<String, u32>,
     /// The first reason why a part is missing.
-    pub trouble: Option<String>,
+    pub problem: Option<String>,
 }
 
 /// The values of one MBean.
@@ -107,5 +107,5 @@ pub struct Metrics {
     /// What the metrics measure.
     pub metadata: Vec<Metadata>,
     /// Why some are missing.
-    pub trouble: Option<String>,
+    pub problem: Option<String>,
 }

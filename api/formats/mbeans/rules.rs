@@ -120,20 +120,20 @@ impl Rules {
         (!self.rules.is_empty()).then_some(&self.request)
     }
 
-    /// Applies the rules to the answer. If `deadline` passes, it returns the metrics so far and sets `trouble`.
+    /// Applies the rules to the answer. If `deadline` passes, it returns the metrics so far and sets `problem`.
     pub fn metrics(&self, answer: &Answer, deadline: Instant) -> Metrics {
         let mut families = BTreeMap::<String, Vec<Series>>::new();
-        let mut trouble = answer.trouble.clone();
+        let mut problem = answer.problem.clone();
         'all: for mbean in &answer.mbeans {
             let name = ObjectName::parse(&mbean.name);
             for value in &mbean.values {
                 match self.series(&Placed::new(&name, value), deadline) {
                     Ok(Some(series)) => families.entry(series.name.clone()).or_default().push(series),
                     Ok(None) => {}
-                    Err(why) => trouble = trouble.or_else(|| Some(why.to_string())),
+                    Err(why) => problem = problem.or_else(|| Some(why.to_string())),
                 }
                 if Instant::now() > deadline {
-                    trouble = Some(
+                    problem = Some(
                         "the rules took too long: raise `timeout`, or narrow `includeObjectNames`"
                             .to_string(),
                     );
@@ -141,7 +141,7 @@ impl Rules {
                 }
             }
         }
-        let mut metrics = Metrics { trouble, ..Metrics::default() };
+        let mut metrics = Metrics { problem, ..Metrics::default() };
         families.into_values().for_each(|family| add_family(&family, &mut metrics));
         metrics
     }
@@ -327,7 +327,7 @@ mod tests {
         let mbeans = mbeans.iter().map(|(name, values)| mbean(0, name, values)).collect();
         let deadline = Instant::now() + Duration::from_secs(600);
         let metrics = Rules::new(counter).unwrap().metrics(&Answer { mbeans, ..Answer::default() }, deadline);
-        assert_eq!(metrics.trouble, None);
+        assert_eq!(metrics.problem, None);
         shown(&metrics)
     }
 

@@ -45,7 +45,10 @@ impl State {
 
     /// Returns the hosts that are in a draining batch in the clusters of these hosts, with their runs. Two such runs in one cluster could
     /// leave no host serving.
-    pub(crate) fn turns_beside(&self, batch: &[Name]) -> impl Iterator<Item = (RunId, &Name)> + use<'_> {
+    pub(crate) fn batch_members_beside(
+        &self,
+        batch: &[Name],
+    ) -> impl Iterator<Item = (RunId, &Name)> + use<'_> {
         let clusters: BTreeSet<&Name> =
             batch.iter().filter_map(|node| Some(&self.node(node)?.cluster)).collect();
         let turns = self.balancing.hosts.iter().filter_map(|(node, host)| Some((host.turn?.run, node)));
@@ -53,14 +56,14 @@ impl State {
     }
 
     /// Whether a run that drains has a batch in a cluster.
-    pub(crate) fn has_turn_in(&self, cluster: &Name) -> bool {
+    pub(crate) fn has_batch_in(&self, cluster: &Name) -> bool {
         let mut in_batches = self.open_rollouts().flat_map(|rollout| &rollout.batch);
         in_batches.any(|node| {
             self.turn_of(node).is_some() && self.node(node).is_some_and(|host| host.cluster == *cluster)
         })
     }
 
-    pub(crate) fn begin_turn(&mut self, node: &Name, run: RunId) {
+    pub(crate) fn join_batch(&mut self, node: &Name, run: RunId) {
         let must_return = !super::target_groups::stays_withheld(self, node)
             && self.absences(node).iter().all(|absence| {
                 matches!(absence, Absence::Stranded(..) | Absence::Unproven | Absence::Untried)
@@ -70,7 +73,7 @@ impl State {
         });
     }
 
-    pub(crate) fn end_turn(&mut self, node: &Name, run: RunId) {
+    pub(crate) fn leave_batch(&mut self, node: &Name, run: RunId) {
         if self.turn_of(node) == Some(run) {
             self.undrain_node(node);
             self.change_service_row(node, |host| host.turn = None);

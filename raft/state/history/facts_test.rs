@@ -240,11 +240,11 @@ fn a_drain_and_its_end_have_one_event_each() {
     driver.fleet(&["web01"]);
     let host = name("web01");
     driver.change_outside_log(|state| {
-        state.begin_turn(&host, RunId(7));
+        state.join_batch(&host, RunId(7));
         state.drain_node(&host);
         state.drain_node(&host);
         state.undrain_node(&host);
-        state.end_turn(&host, RunId(7));
+        state.leave_batch(&host, RunId(7));
     });
     let of_run = all_facts(&driver).into_iter().filter(|fact| fact.run == Some(RunId(7)));
     assert_eq!(

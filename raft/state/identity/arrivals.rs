@@ -47,14 +47,15 @@ pub(super) fn await_proof(
 pub(super) fn pass_to_copy(state: &mut State, index: u64, number: u64, departure: &Departure, copy: &Name) {
     let is_other_instance =
         state.object(Kind::Node, copy).is_some_and(|host| departure.is_other_instance_than(host));
-    let is_other_heir = state.identity.arrivals.get(copy).is_some_and(|arrival| arrival.departure.is_some());
-    let is_heir = !is_other_instance && !is_other_heir;
-    if is_heir {
+    let is_other_successor =
+        state.identity.arrivals.get(copy).is_some_and(|arrival| arrival.departure.is_some());
+    let is_successor = !is_other_instance && !is_other_successor;
+    if is_successor {
         departure.give_orders(state, index, copy);
     }
     // Even a host that is no new host needs the key check, because the former machine's keys are recorded for its address.
-    if !departure.keys.is_empty() && !is_other_heir {
-        await_key(state, copy, is_heir.then_some(number));
+    if !departure.keys.is_empty() && !is_other_successor {
+        await_key(state, copy, is_successor.then_some(number));
     }
 }
 

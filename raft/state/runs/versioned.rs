@@ -50,12 +50,12 @@ crate::versioned_rules! {
     fn skips_drain(state: &State, run: &Run, step: &RunStep, host: &Name, is_late: bool) -> bool
         = last_host::skips_drain;
     fn awaited_return(state: &State, run: &Run, host: &Name) -> Option<NotBack> = last_host::awaited_return;
-    fn turn_before_batch(state: &State, run: &Run, batch: &[Name]) -> Option<(RunId, Name)>
-        = yielding::turn_before_batch;
+    fn conflict_before_batch(state: &State, run: &Run, batch: &[Name]) -> Option<(RunId, Name)>
+        = yielding::conflict_before_batch;
     fn split_off_drained(state: &State, run: &Run, hosts: Vec<Name>) -> (Vec<Name>, Vec<Name>)
         = yielding::split_off_drained;
-    fn take_turns_back(state: &mut State, run: &Run, hosts: &[Name]) -> Option<(RunId, Name)>
-        = yielding::take_turns_back;
+    fn rejoin_batch(state: &mut State, run: &Run, hosts: &[Name]) -> Option<(RunId, Name)>
+        = yielding::rejoin_batch;
     fn may_undrain(state: &State, run: &Run, host: &Name) -> bool
         = |state, run, host| state.turn_of(host) == Some(run.id);
     fn change_kept_by_retry(state: &State, host: &RolloutHost) -> Option<Timestamp> = |_, host| host.changed;

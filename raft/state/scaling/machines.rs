@@ -280,7 +280,7 @@ impl State {
             self.await_first_reading(&cluster, node);
             // If the cluster has a health check, the launch counts as a success only when the machine passes that check.
             if !self.checks_health(&cluster) {
-                self.node_came(&cluster);
+                self.reset_launch_backoff(&cluster);
             }
             self.subnet_works(node, &cluster);
             self.change_facts(node, |facts| facts.never_served = false);

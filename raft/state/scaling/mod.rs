@@ -271,7 +271,7 @@ impl State {
     }
 
     /// Resets the failure count and the launch backoff of a cluster, because a new host has come into service.
-    pub(super) fn node_came(&mut self, cluster: &Name) {
+    pub(super) fn reset_launch_backoff(&mut self, cluster: &Name) {
         if self.scaling.clusters.get(cluster).is_some_and(|row| row.failures > 0) {
             self.change_scaling(cluster, |row| {
                 (row.failures, row.not_before, row.failure) = (0, Elapsed(0), None);

@@ -32,7 +32,7 @@ struct World {
     load: f64,
     boots: u128,
     /// How often something fails, in percent.
-    trouble: u32,
+    fault_rate: u32,
     grown: Option<Timestamp>,
     shrunk: Option<Timestamp>,
 }
@@ -49,7 +49,7 @@ impl World {
             instances: BTreeMap::new(),
             load: 1.0,
             boots: 0,
-            trouble: 0,
+            fault_rate: 0,
             grown: None,
             shrunk: None,
         };
@@ -161,13 +161,13 @@ impl World {
             self.driver.report(id, Progress::Machine(report));
             return;
         }
-        let fails = self.chance(self.trouble);
+        let fails = self.chance(self.fault_rate);
         let result = if fails { EndingResult::Failed } else { EndingResult::Succeeded };
         self.driver.report(id, finished(result));
     }
 
     fn disturb(&mut self) {
-        if self.chance(self.trouble) {
+        if self.chance(self.fault_rate) {
             let start = RenewalChange::Start { batch: self.random.random_range(1..4) };
             let change = [start, RenewalChange::Cancel, RenewalChange::Undo][self.random.random_range(0..3)];
             // It is refused if it does not fit.
@@ -176,20 +176,20 @@ impl World {
         if self.chance(10) {
             self.load = self.random.random_range(0.1..20.0);
         }
-        if self.chance(self.trouble) && self.driver.alive.len() > 1 {
+        if self.chance(self.fault_rate) && self.driver.alive.len() > 1 {
             let peer = *self.driver.alive.keys().next().unwrap();
             self.driver.alive.remove(&peer);
         }
-        if self.chance(self.trouble) {
+        if self.chance(self.fault_rate) {
             let dead: Vec<u64> =
                 (1..=PEERS).filter(|peer| !self.driver.alive.contains_key(&PeerId(*peer))).collect();
             dead.into_iter().for_each(|peer| self.boot(peer));
         }
-        if self.chance(self.trouble) {
+        if self.chance(self.fault_rate) {
             let wall = self.driver.state.clock().wall;
             self.driver.apply(Command::Tick { term: 1, first: true, delta_ms: 0, wall }).unwrap();
         }
-        if self.chance(self.trouble) {
+        if self.chance(self.fault_rate) {
             let mut serving =
                 self.driver.state.machines().filter(|(_, machine)| machine.stage == MachineStage::InService);
             // Such as a spot instance that is taken away.
@@ -205,7 +205,7 @@ impl World {
         let seen = machines.filter_map(|(node, machine)| {
             let instance = machine.instance.clone()?;
             let reason = String::new();
-            let state = match (self.instances[&instance], self.random.random_range(0..50) < self.trouble) {
+            let state = match (self.instances[&instance], self.random.random_range(0..50) < self.fault_rate) {
                 (false, _) => MachineState::Gone,
                 (true, true) => MachineState::Impaired,
                 (true, false) => MachineState::Recovered,
@@ -259,13 +259,13 @@ impl World {
 
 fn play(seed: u64) {
     let mut world = World::new(seed);
-    world.trouble = world.random.random_range(0..12);
+    world.fault_rate = world.random.random_range(0..12);
     for _ in 0..world.random.random_range(20..200) {
         world.disturb();
         world.second();
     }
     // From now on all goes well, and the load is far from where one node more or less would do.
-    world.trouble = 0;
+    world.fault_rate = 0;
     world.load = f64::from(world.random.random_range(0..=MAX)) * 2.0 - 0.6;
     world.load = world.load.max(0.5);
     (1..=PEERS).for_each(|peer| world.boot(peer));

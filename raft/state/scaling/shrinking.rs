@@ -18,7 +18,7 @@ pub(super) fn choose(
     choose: Option<&Choose>,
     without: &[Name],
 ) -> Option<Name> {
-    if state.has_turn_in(cluster) {
+    if state.has_batch_in(cluster) {
         return None;
     }
     let machines = state.machines_of(cluster);

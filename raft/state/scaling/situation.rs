@@ -100,7 +100,7 @@ impl State {
         let now = self.globals.clock.wall;
         let size = self.size_of(cluster);
         let warm = self.warm_nodes(policy);
-        let has_batch = self.has_turn_in(cluster);
+        let has_batch = self.has_batch_in(cluster);
         let removable = self.machines_of(cluster).filter(|(node, machine)| {
             machine.stage == MachineStage::InService
                 && machine.replace.is_none()
@@ -225,7 +225,7 @@ impl State {
 
     /// Whether a node may be chosen when its cluster shrinks. While a job drains some nodes, the others carry their load.
     pub(super) fn may_go(&self, cluster: &Name, node: &Name) -> bool {
-        self.may_go_between_batches(cluster, node) && !self.has_turn_in(cluster)
+        self.may_go_between_batches(cluster, node) && !self.has_batch_in(cluster)
     }
 
     /// Like `may_go`, but does not check whether the cluster has a running batch. That check reads the batches of all clusters, so a loop

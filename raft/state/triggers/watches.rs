@@ -110,9 +110,9 @@ impl State {
             for cluster in after.into_iter().chain(before.as_ref().filter(|before| after != Some(*before))) {
                 for name in self.objects.triggers_of().get(cluster).into_iter().flatten() {
                     // A watch that is built in parts gets its other nodes when their turn comes.
-                    let has_had_turn =
+                    let is_built =
                         self.triggers.partly_watched.get(name).is_none_or(|next| next.is_after_node(node));
-                    if has_had_turn && let Some(watch) = watching.watches.get_mut(name) {
+                    if is_built && let Some(watch) = watching.watches.get_mut(name) {
                         self.node_changed(watch, name, node, cluster, found);
                     }
                 }

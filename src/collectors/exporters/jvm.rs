@@ -93,7 +93,7 @@ impl Jvm {
     async fn metrics(&self, session: &Session<'_>, job: &Job, runtimes: &Runtimes) -> Result<Metrics, Fault> {
         let mut metrics = self.builtin.metrics(&session.ask(self.builtin.request()).await?);
         if metrics.samples.is_empty() {
-            return Err(Fault::no_metrics(metrics.trouble));
+            return Err(Fault::no_metrics(metrics.problem));
         }
         let started =
             metrics.samples.iter().find(|(labels, _)| labels.name() == START_TIME).map(|sample| sample.1);
@@ -109,9 +109,9 @@ impl Jvm {
                     more.metadata.iter().map(|metadata| metadata.metric.as_str()).collect();
                 metrics.samples.retain(|(labels, _)| !replaced.contains(labels.name()));
                 metrics.samples.append(&mut more.samples);
-                (metrics.metadata, metrics.trouble) = (more.metadata, more.trouble.or(metrics.trouble));
+                (metrics.metadata, metrics.problem) = (more.metadata, more.problem.or(metrics.problem));
             }
-            Err(why) => metrics.trouble = Some(format!("the rules yield nothing: {why}")),
+            Err(why) => metrics.problem = Some(format!("the rules yield nothing: {why}")),
         }
         Ok(metrics)
     }
@@ -135,13 +135,13 @@ impl Jvm {
 
     /// Converts the metrics of one JVM. If several series have the same labels, only the first is kept.
     fn exposed(&self, jvm: &Name, metrics: Metrics) -> Exposed {
-        let Metrics { samples, mut metadata, trouble } = metrics;
+        let Metrics { samples, mut metadata, problem } = metrics;
         let mut seen = HashSet::with_capacity(samples.len());
         let samples = samples.into_iter().map(|(labels, value)| (with_jvm_label(labels, jvm), value));
         let samples = samples.filter(|(labels, _)| seen.insert(labels.clone())).collect();
         let mut exposed = Exposed::filtered(
             samples,
-            trouble.map(|why| JvmNote::warning(jvm.as_str(), &why).to_string()),
+            problem.map(|why| JvmNote::warning(jvm.as_str(), &why).to_string()),
             &self.counter.filter,
         );
         metadata.retain(|metadata| self.counter.filter.accepts(&metadata.metric));
@@ -164,7 +164,7 @@ impl Runtimes {
             return known;
         }
         let answer =
-            session.ask(&builtin::runtime_request()).await.ok().filter(|answer| answer.trouble.is_none())?;
+            session.ask(&builtin::runtime_request()).await.ok().filter(|answer| answer.problem.is_none())?;
         let labels = builtin::runtime_info(&answer);
         self.0.lock().insert(session.jvm.clone(), (started, labels.clone()));
         Some(labels)

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::parts::{Part, shown_form};
 use super::values::error_in;
-use super::{Jolokia, POSTS_AT_ONCE, content, escaped, is_spoilt};
+use super::{Jolokia, POSTS_AT_ONCE, content, escaped, may_be_caused_by_one_request};
 use crate::error::{Fault, FaultKind};
 use crate::wire::MbeanList;
 
@@ -66,7 +66,7 @@ impl Jolokia {
         let requests: Vec<Value> = names.iter().map(|name| described(name)).collect();
         let answers: Vec<Result<Value, Fault>> = match self.post(&requests, limit).await {
             Ok(answers) => answers.iter().map(|answer| content(answer).cloned()).collect(),
-            Err(fault) if is_spoilt(&fault) => {
+            Err(fault) if may_be_caused_by_one_request(&fault) => {
                 let each: Vec<_> = requests.into_iter().map(|request| self.ask(request, limit)).collect();
                 stream::iter(each).buffered(POSTS_AT_ONCE).collect().await
             }
@@ -85,10 +85,10 @@ impl Jolokia {
             let requests: Vec<_> = parts.iter().map(Part::request).collect();
             let answers = match self.post(&requests, limit).await {
                 Ok(answers) => answers,
-                Err(fault) if is_spoilt(&fault) && parts.len() > 1 => {
+                Err(fault) if may_be_caused_by_one_request(&fault) && parts.len() > 1 => {
                     return self.values_apart(parts, limit).await;
                 }
-                Err(fault) if is_spoilt(&fault) && parts[0].attributes.len() > 1 => {
+                Err(fault) if may_be_caused_by_one_request(&fault) && parts[0].attributes.len() > 1 => {
                     return self.values_apart(parts[0].each(), limit).await;
                 }
                 Err(fault) => return parts.iter().flat_map(|part| failed(part, &fault)).collect(),

@@ -239,7 +239,7 @@ fn escaped(part: &str) -> String {
 }
 
 /// Whether one of its requests may be the reason why a whole POST failed.
-fn is_spoilt(fault: &Fault) -> bool {
+fn may_be_caused_by_one_request(fault: &Fault) -> bool {
     !matches!(fault.kind, FaultKind::Unreachable | FaultKind::Authentication)
 }
 
@@ -325,7 +325,10 @@ mod tests {
             let status = StatusCode::from_u16(status).unwrap();
             let fault = agent.check_status(status).and_then(|()| agent.answers(status, body.as_bytes(), 1));
             let fault = fault.unwrap_err();
-            assert!(is_spoilt(&fault) == is_of_a_request && fault.text.contains(says), "{fault:?}");
+            assert!(
+                may_be_caused_by_one_request(&fault) == is_of_a_request && fault.text.contains(says),
+                "{fault:?}"
+            );
         }
     }
 }

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::names::{instance, is_pattern};
 use super::values::{exact_path, pick};
-use super::{Jolokia, POSTS_AT_ONCE, content, is_spoilt};
+use super::{Jolokia, POSTS_AT_ONCE, content, may_be_caused_by_one_request};
 use crate::error::{Fault, FaultKind};
 use crate::wire::{Group, GroupAnswer, Instance, Wanted};
 
@@ -57,7 +57,7 @@ impl Jolokia {
                 Ok(answers) => return answers,
                 Err(fault) => fault,
             };
-            if is_spoilt(&fault) {
+            if may_be_caused_by_one_request(&fault) {
                 self.suspects.lock().extend(trusted.iter().map(|at| (key(&groups[*at]), None)));
                 if Instant::now() < deadline {
                     return self.read_apart(groups, &trusted, deadline, limit / 2).await;

@@ -109,7 +109,7 @@ fn unwatched(what: &str, fault: &Fault) -> String {
 
 impl Gathered {
     pub(super) fn note(&mut self, why: String) {
-        self.answer.trouble.get_or_insert(why);
+        self.answer.problem.get_or_insert(why);
     }
 
     /// Adds the answer for named attributes of a name or a pattern.

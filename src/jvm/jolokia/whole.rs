@@ -11,7 +11,7 @@ use tokio::time::timeout_at;
 use super::names::is_pattern;
 use super::parts::{Form, Part, form};
 use super::scrape::Gathered;
-use super::{Jolokia, content, is_spoilt};
+use super::{Jolokia, content, may_be_caused_by_one_request};
 use crate::error::{Fault, FaultKind};
 
 const MBEANS_MAX: usize = 20_000;
@@ -158,7 +158,9 @@ impl Jolokia {
                         posts.push(later.split_off(later.len().saturating_sub(AT_ONCE)));
                     }
                 }
-                Err(fault) if fault.kind == FaultKind::TimedOut || !is_spoilt(&fault) => return Err(fault),
+                Err(fault) if fault.kind == FaultKind::TimedOut || !may_be_caused_by_one_request(&fault) => {
+                    return Err(fault);
+                }
                 Err(_) if post.len() > 1 => posts.extend([post.split_off(post.len() / 2), post]),
                 Err(_) if post[0].attributes.len() > 1 => posts.push(post[0].each()),
                 Err(fault) => out.note(format!("`{}`: {fault}", post[0].mbean)),

@@ -28,7 +28,10 @@ pub(super) async fn check_java(machine: &Machine) -> Finding {
     if !machine.had_java {
         return Finding::warning(CHECK, "Java was installed after the peer had started", RESTART);
     }
-    let started = timeout(START_TIMEOUT, async { rscaler_jvm::probe(&options.program, libjvm).await.map_err(|error| error.to_string()) }).await;
+    let started = timeout(START_TIMEOUT, async {
+        rscaler_jvm::probe(&options.program, libjvm).await.map_err(|error| error.to_string())
+    })
+    .await;
     match started.unwrap_or_else(|_| Err("it takes too long".to_string())) {
         Ok(version) => Finding::ok(CHECK, format!("Java {version} starts")),
         Err(why) => Finding::failed(

@@ -44,7 +44,11 @@ impl Watcher for VisitRecorder {
             Program::Tcp(host, port) => Some(format!("connection to {host}:{port}")),
         };
         let Visitor { node, origin, .. } = &self.visitor;
-        let run = self.terminals.open(origin.clone(), node, command.clone()).await.map_err(|error| error.to_string())?;
+        let run = self
+            .terminals
+            .open(origin.clone(), node, command.clone())
+            .await
+            .map_err(|error| error.to_string())?;
         let over = CancellationToken::new();
         tokio::spawn({
             let cancel = run.cancel.clone();

@@ -61,7 +61,9 @@ impl NodeAccess for Access {
         let endpoint =
             self.targets.endpoint(node).map_err(|error| NotConnected::Anywhere(error.to_string()))?;
         if let Some(user) = &visitor.user {
-            check_user(&endpoint, node.as_str(), user).map_err(|error| error.to_string()).map_err(NotConnected::Anywhere)?;
+            check_user(&endpoint, node.as_str(), user)
+                .map_err(|error| error.to_string())
+                .map_err(NotConnected::Anywhere)?;
         }
         if let Some(why) = self.targets.unsuited(node) {
             return Err(NotConnected::Here(why));

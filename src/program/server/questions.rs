@@ -161,7 +161,8 @@ impl Inner {
         let python = self.python.as_ref().ok_or("this peer has no Python")?;
         let script = rscaler_inventory::bytes(&self.handle, &Value::File(file.clone()), |_| ());
         let script = script.map_err(|error| error.to_string())?;
-        let listed = fabric::list_text(python, file.as_str(), &script).await.map_err(|error| format!("{error:#}"))?;
+        let listed =
+            fabric::list_text(python, file.as_str(), &script).await.map_err(|error| format!("{error:#}"))?;
         serde_json::from_value(listed).map_err(|error| error.to_string())
     }
 
@@ -171,8 +172,10 @@ impl Inner {
             .handle
             .read(|state| state.project_pieces(&state.project_history(project)?.versions.last()?.content));
         let pieces = pieces.ok_or_else(|| format!("project `{project}` has no files yet"))?;
-        serde_json::from_value(fabric::list_in_project(python, pieces, path).await.map_err(|error| format!("{error:#}"))?)
-            .map_err(|error| error.to_string())
+        serde_json::from_value(
+            fabric::list_in_project(python, pieces, path).await.map_err(|error| format!("{error:#}"))?,
+        )
+        .map_err(|error| error.to_string())
     }
 
     fn pass_on(&self, input: TaskInput) -> GivenAnswer {

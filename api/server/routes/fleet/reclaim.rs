@@ -102,7 +102,7 @@ fn describe<'a>(
 
 fn pool_warnings(state: &State) -> Vec<String> {
     let mut warnings = Vec::new();
-    for (pool, free) in ownership::doubtful_pools(state) {
+    for (pool, free) in ownership::unconfirmed_pool_hosts(state) {
         let free = if free.is_empty() { "none".to_string() } else { free.join(", ") };
         warnings.push(format!(
             "the pool `{pool}` can't tell which hosts were taken or returned since the backup: compare them with the balancer. \

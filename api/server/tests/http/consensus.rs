@@ -43,20 +43,20 @@ struct Follower {
     /// How often each entry is committed, as if the leader was lost before it could answer all but the last attempt.
     tries: u32,
     /// If set, every request to the leader fails with this error.
-    trouble: Arc<Mutex<Option<EngineError>>>,
+    failure: Arc<Mutex<Option<EngineError>>>,
     leadership: watch::Sender<Leadership>,
 }
 
 impl Follower {
-    fn trouble(&self) -> Result<(), EngineError> {
-        self.trouble.lock().clone().map_or(Ok(()), Err)
+    fn failure(&self) -> Result<(), EngineError> {
+        self.failure.lock().clone().map_or(Ok(()), Err)
     }
 }
 
 #[async_trait::async_trait]
 impl Engine for Follower {
     async fn propose(&self, payload: Payload, _: Instant) -> Result<Outcome, EngineError> {
-        self.trouble()?;
+        self.failure()?;
         let proposal: Proposal = payload.decode().map_err(|error| EngineError::Refused(error.to_string()))?;
         let mut outcome = Err(EngineError::Unavailable("nothing was committed".to_string()));
         for _ in 0..self.tries {
@@ -78,13 +78,13 @@ impl Engine for Follower {
     }
 
     async fn read_index(&self, _: Instant) -> Result<u64, EngineError> {
-        self.trouble()?;
+        self.failure()?;
         Ok(self.leader.applied())
     }
 
     fn leadership(&self) -> watch::Receiver<Leadership> {
-        let is_gone = |trouble: &EngineError| trouble.to_string() == LEADER_GONE;
-        if self.trouble.lock().as_ref().is_some_and(is_gone) {
+        let is_gone = |failure: &EngineError| failure.to_string() == LEADER_GONE;
+        if self.failure.lock().as_ref().is_some_and(is_gone) {
             self.leadership.send_modify(|known| known.leader = None);
         }
         self.leadership.subscribe()
@@ -95,7 +95,7 @@ impl Engine for Follower {
     }
 
     async fn transfer_leader(&self, _: PeerId, _: Instant) -> Result<(), EngineError> {
-        self.trouble()
+        self.failure()
     }
 }
 
@@ -104,10 +104,10 @@ async fn follower(lag: Duration) -> (Fixture, Arc<Mutex<Option<EngineError>>>) {
 }
 
 async fn follower_that_tries(tries: u32, lag: Duration) -> (Fixture, Arc<Mutex<Option<EngineError>>>) {
-    let (_, follower, trouble) = leader_and_follower(tries, lag);
+    let (_, follower, failure) = leader_and_follower(tries, lag);
     let fixture = serve(follower, Limits::default()).await;
     fixture.handle.linearize().await.unwrap();
-    (fixture, trouble)
+    (fixture, failure)
 }
 
 /// An empty state at today's feature level.
@@ -121,21 +121,21 @@ fn replica() -> Arc<SharedState> {
 fn leader_and_follower(tries: u32, lag: Duration) -> (Handle, Handle, Arc<Mutex<Option<EngineError>>>) {
     let leader = replica();
     let local = replica();
-    let trouble = Arc::new(Mutex::new(None));
+    let failure = Arc::new(Mutex::new(None));
     let engine = Follower {
         leader: Arc::clone(&leader),
         local: Arc::clone(&local),
         next: Mutex::new(leader.applied()),
         lag,
         tries,
-        trouble: Arc::clone(&trouble),
+        failure: Arc::clone(&failure),
         leadership: watch::Sender::new(Leadership { local: PeerId(2), leader: Some(PeerId(1)), term: 3 }),
     };
     let keyring = SharedKeyring::new(Keyring::generate().unwrap());
     let engine: Arc<dyn Engine> = Arc::new(engine);
     let [leader, follower] = [leader, local]
         .map(|replica| Handle::new(replica, Arc::clone(&engine), Arc::new(NoBlocks), Arc::clone(&keyring)));
-    (leader, follower, trouble)
+    (leader, follower, failure)
 }
 
 #[tokio::test]
@@ -151,13 +151,13 @@ async fn a_write_is_seen_at_once_at_the_peer_that_took_it() {
 
 #[tokio::test]
 async fn a_token_ends_while_nobody_leads_too() {
-    let (fixture, trouble) = follower(Duration::ZERO).await;
+    let (fixture, failure) = follower(Duration::ZERO).await;
     let made =
         fixture.post("/api/v1/tokens", json!({"name": "short", "role": "viewer", "expires": "2s"})).await;
     let text = made.json()["token"].as_str().unwrap().to_string();
     let client = fixture.client(&text);
     client.whoami().await.unwrap();
-    *trouble.lock() = Some(EngineError::Unavailable(LEADER_GONE.to_string()));
+    *failure.lock() = Some(EngineError::Unavailable(LEADER_GONE.to_string()));
     tokio::time::sleep(Duration::from_secs(2)).await;
     assert_eq!(client.whoami().await.unwrap_err().status(), Some(401));
 }
@@ -204,7 +204,7 @@ async fn a_write_that_is_proposed_again_because_its_answer_was_lost_happens_once
 
 #[tokio::test]
 async fn a_token_that_a_lagging_peer_has_not_heard_of_works_there() {
-    let (fixture, trouble) = follower(Duration::from_millis(200)).await;
+    let (fixture, failure) = follower(Duration::from_millis(200)).await;
     let make = |text: &'static str| {
         let change = rscaler_command::Change::Put {
             name: crate::support::name(text),
@@ -227,14 +227,14 @@ async fn a_token_that_a_lagging_peer_has_not_heard_of_works_there() {
     assert_eq!(get("nobody").await, 401);
 
     make("newer").await.unwrap();
-    *trouble.lock() = Some(EngineError::Unavailable("no leader is known".to_string()));
+    *failure.lock() = Some(EngineError::Unavailable("no leader is known".to_string()));
     assert_eq!(get("newer").await, 503, "it can not be said that it does not work");
 }
 
 #[tokio::test]
 async fn without_a_leader_reads_go_on_and_writes_say_that_nothing_happened() {
-    let (fixture, trouble) = follower(Duration::ZERO).await;
-    *trouble.lock() = Some(EngineError::Unavailable("no leader is known".to_string()));
+    let (fixture, failure) = follower(Duration::ZERO).await;
+    *failure.lock() = Some(EngineError::Unavailable("no leader is known".to_string()));
     assert_eq!(fixture.get("/api/v1/clusters").await.status, 200);
     let refused = fixture.post("/api/v1/clusters", json!({"name": "web"})).await;
     assert_eq!((refused.status, refused.code().as_str()), (503, "unavailable"));
@@ -249,23 +249,23 @@ async fn without_a_leader_reads_go_on_and_writes_say_that_nothing_happened() {
 
 #[tokio::test]
 async fn an_unknown_outcome_is_reported_as_unknown() {
-    let (fixture, trouble) = follower(Duration::ZERO).await;
-    *trouble.lock() = Some(EngineError::Unknown("the leader changed".to_string()));
+    let (fixture, failure) = follower(Duration::ZERO).await;
+    *failure.lock() = Some(EngineError::Unknown("the leader changed".to_string()));
     let unknown = fixture.post("/api/v1/clusters", json!({"name": "web"})).await;
     assert_eq!((unknown.status, unknown.code().as_str()), (503, "unknown"));
     assert!(unknown.text().contains("may have been applied"), "{}", unknown.text());
-    *trouble.lock() = Some(EngineError::Refused("the command takes 9 MiB".to_string()));
+    *failure.lock() = Some(EngineError::Refused("the command takes 9 MiB".to_string()));
     let refused = fixture.post("/api/v1/clusters", json!({"name": "web"})).await;
     assert_eq!((refused.status, refused.code().as_str()), (409, "refused"));
 }
 
 #[tokio::test]
 async fn the_client_waits_for_a_leader_and_repeats_the_request_once() {
-    let (fixture, trouble) = follower(Duration::ZERO).await;
-    *trouble.lock() = Some(EngineError::Unknown("the leader changed".to_string()));
+    let (fixture, failure) = follower(Duration::ZERO).await;
+    *failure.lock() = Some(EngineError::Unknown("the leader changed".to_string()));
     let client =
         Client::builder().endpoint(fixture.url()).token(ADMIN).trust(Trust::Insecure).build().unwrap();
-    let healed = Arc::clone(&trouble);
+    let healed = Arc::clone(&failure);
     tokio::spawn(async move {
         tokio::time::sleep(Duration::from_millis(150)).await;
         *healed.lock() = None;

@@ -35,7 +35,7 @@ enum Tier {
 
 pub(super) fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name> {
     let hosts = state.objects.nodes().get(cluster).into_iter().flatten();
-    let has_batch = state.has_turn_in(cluster) && hosts.clone().any(|host| state.is_drained_by_job(host));
+    let has_batch = state.has_batch_in(cluster) && hosts.clone().any(|host| state.is_drained_by_job(host));
     let mut tiers = Vec::new();
     for host in hosts {
         // A job that repairs stranded hosts must not send requests to those that it has not reached.

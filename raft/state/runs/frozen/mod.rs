@@ -32,11 +32,11 @@ const BEFORE_GUARD: Rules = Rules {
         !step.when.is_forward() && (is_late || has_failing_balancer(state, host))
     },
     awaited_return: |state, _, host| state.not_back(host),
-    turn_before_batch: |state, _, batch| {
-        state.turns_beside(batch).next().map(|(run, host)| (run, host.clone()))
+    conflict_before_batch: |state, _, batch| {
+        state.batch_members_beside(batch).next().map(|(run, host)| (run, host.clone()))
     },
     split_off_drained: |_, _, hosts| (hosts, Vec::new()),
-    take_turns_back: |_, _, _| None,
+    rejoin_batch: |_, _, _| None,
     may_undrain: |_, _, _| true,
     change_kept_by_retry: |_, _| None,
     ..TODAY

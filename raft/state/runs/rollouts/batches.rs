@@ -59,7 +59,7 @@ impl State {
         }
         self.tasks_made += 1 + total / 10;
         self.runs.held.remove(&id);
-        self.take_turns(id, &batch);
+        self.drain_batch(id, &batch);
         let Some(run) = self.runs.by_id.get_mut(&id) else { return false };
         run.steps
             .iter_mut()
@@ -149,7 +149,7 @@ impl State {
         if !self.drains(run) {
             return None;
         }
-        let (other, node) = versioned::turn_before_batch(self, run, batch)?;
+        let (other, node) = versioned::conflict_before_batch(self, run, batch)?;
         Some(StepWait::OtherDrain(other, node))
     }
 
@@ -188,7 +188,7 @@ impl State {
         if self.waits_for_return(id) {
             return false;
         }
-        self.end_turns(id);
+        self.undrain_batch(id);
         self.runs.held.remove(&id);
         let Some(run) = self.runs.by_id.get_mut(&id) else { return false };
         run.steps.iter_mut().filter(|step| step.part != StepPart::Once).for_each(|step| step.end_batch());

@@ -23,9 +23,9 @@ impl State {
             && run.job.as_ref().is_some_and(|job| !job.choices.check)
     }
 
-    pub(super) fn take_turns(&mut self, id: RunId, batch: &[Name]) {
+    pub(super) fn drain_batch(&mut self, id: RunId, batch: &[Name]) {
         if self.run(id).is_some_and(|run| self.drains(run)) {
-            batch.iter().for_each(|node| self.begin_turn(node, id));
+            batch.iter().for_each(|node| self.join_batch(node, id));
         }
     }
 
@@ -41,7 +41,7 @@ impl State {
         }
         let is_work = action.kind.works_on_nodes();
         let hosts = self.batch_hosts(run, index);
-        if let Some((other, host)) = versioned::take_turns_back(self, run, &hosts) {
+        if let Some((other, host)) = versioned::rejoin_batch(self, run, &hosts) {
             self.hold_run(id, index, StepWait::OtherDrain(other, host));
             return true;
         }
@@ -205,9 +205,9 @@ impl State {
         hosts
     }
 
-    pub(super) fn end_turns(&mut self, id: RunId) {
+    pub(super) fn undrain_batch(&mut self, id: RunId) {
         let batch = self.rollout_of(id).map(|(_, rollout)| rollout.batch.clone()).unwrap_or_default();
-        batch.iter().for_each(|node| self.end_turn(node, id));
+        batch.iter().for_each(|node| self.leave_batch(node, id));
     }
 
     /// Settles the current batch of a rollout and releases its hosts. It is called when any run ends, because a restore can end a run
@@ -215,7 +215,7 @@ impl State {
     pub(in crate::runs) fn end_rollout(&mut self, id: RunId) {
         if self.runs.rollouts.remove(&id) {
             self.settle_batch(id);
-            self.end_turns(id);
+            self.undrain_batch(id);
         }
     }
 }

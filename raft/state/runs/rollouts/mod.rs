@@ -74,11 +74,11 @@ impl State {
             (StepPart::Once, When::Failed) => {
                 // While failures stay within `max_failures`, the other hosts keep the change. Steps that only notify people then run,
                 // but steps that would undo shared work do not.
-                let only_tells = self.plan(&step.plan).is_some_and(|action| !action.kind.works_on_nodes());
+                let only_notifies = self.plan(&step.plan).is_some_and(|action| !action.kind.works_on_nodes());
                 rollout.stop == Some(Stop::Failure)
-                    || rollout.failures > 0 && only_tells
+                    || rollout.failures > 0 && only_notifies
                     || run.steps.iter().filter(|step| step.part == StepPart::Once).any(|step| {
-                        self.calls_for_rollback(run, step) || only_tells && super::can_be_undone(step)
+                        self.calls_for_rollback(run, step) || only_notifies && super::can_be_undone(step)
                     })
             }
             (StepPart::Once, When::Always | When::Finally) => true,
@@ -110,11 +110,11 @@ fn needs_early_approval(run: &Run, rollout: &Rollout, step: &RunStep) -> bool {
 fn next_step(run: &Run, rollout: &Rollout) -> Option<u32> {
     let before = run.steps.iter().take_while(|step| step.part == StepPart::Once).count();
     for (index, step) in run.steps.iter().enumerate() {
-        let has_turn = match step.part {
+        let is_in_batch = match step.part {
             StepPart::Once => rollout.batch.is_empty() && (index < before || rollout.is_over),
             StepPart::Batch | StepPart::FullRollback => !rollout.batch.is_empty(),
         };
-        if has_turn && matches!(step.state, StepState::Waiting | StepState::NeedsApproval) {
+        if is_in_batch && matches!(step.state, StepState::Waiting | StepState::NeedsApproval) {
             return Some(index as u32);
         }
     }

@@ -8,37 +8,37 @@ use crate::runs::versioned;
 use crate::runs::waiting::only_waits;
 
 /// Returns the other run that a new batch has to wait for, and the host that this run holds.
-pub(in crate::runs) fn turn_before_batch(state: &State, run: &Run, batch: &[Name]) -> Option<(RunId, Name)> {
+pub(in crate::runs) fn conflict_before_batch(
+    state: &State,
+    run: &Run,
+    batch: &[Name],
+) -> Option<(RunId, Name)> {
     if state.cluster_released_by(run).is_some() {
-        return turn_in_the_way(state, run, batch);
+        return conflicting_batch_member(state, run, batch);
     }
-    state.turns_beside(batch).next().map(|(other, host)| (other, host.clone()))
+    state.batch_members_beside(batch).next().map(|(other, host)| (other, host.clone()))
 }
 
 /// Claims the batch's hosts again before each step, because a release may have taken them in the meantime. If the step has to wait,
 /// returns the other run and the host that it holds.
-pub(in crate::runs) fn take_turns_back(
-    state: &mut State,
-    run: &Run,
-    hosts: &[Name],
-) -> Option<(RunId, Name)> {
+pub(in crate::runs) fn rejoin_batch(state: &mut State, run: &Run, hosts: &[Name]) -> Option<(RunId, Name)> {
     // Steps that clean up must not wait.
     let is_stopped =
         run.cancel_requested || run.rollout.as_ref().is_some_and(|rollout| rollout.stop.is_some());
-    if !is_stopped && let Some(turn) = turn_in_the_way(state, run, hosts) {
+    if !is_stopped && let Some(turn) = conflicting_batch_member(state, run, hosts) {
         return Some(turn);
     }
     for host in hosts {
         if state.turn_of(host) != Some(run.id) && !state.is_drained_by_job(host) && state.node(host).is_some()
         {
-            state.begin_turn(host, run.id);
+            state.join_batch(host, run.id);
         }
     }
     None
 }
 
-fn turn_in_the_way(state: &State, run: &Run, hosts: &[Name]) -> Option<(RunId, Name)> {
-    let mut others = state.turns_beside(hosts).filter(|(other, _)| *other != run.id);
+fn conflicting_batch_member(state: &State, run: &Run, hosts: &[Name]) -> Option<(RunId, Name)> {
+    let mut others = state.batch_members_beside(hosts).filter(|(other, _)| *other != run.id);
     let (other, host) = others.find(|(other, host)| {
         !is_waiting(state, *other) || hosts.contains(host) && state.is_drained_by_job(host)
     })?;

@@ -76,7 +76,7 @@ impl State {
             (it.ailing, it.is_unhealthy, it.is_proven) = (ailing, is_unhealthy, is_proven)
         });
         if is_proven && !before.is_proven {
-            self.node_came(cluster);
+            self.reset_launch_backoff(cluster);
         }
         if is_unhealthy && !before.is_unhealthy && !is_proven && made_by.is_some() {
             self.node_failed(

@@ -213,7 +213,7 @@ pub fn asks_about_others(state: &State) -> bool {
 }
 
 /// For each pool of the backup, the hosts that count as free. The original may have taken them since the backup.
-pub fn doubtful_pools(state: &State) -> BTreeMap<Name, Vec<String>> {
+pub fn unconfirmed_pool_hosts(state: &State) -> BTreeMap<Name, Vec<String>> {
     let mut pools = BTreeMap::new();
     for (pool, _) in state.objects_of(Kind::MachineProfile) {
         if let Some(Supply::Pool { hosts, .. }) = state.machine_profile(pool).map(|profile| &profile.supply) {

@@ -164,7 +164,7 @@ fn policy(state: &State, cluster: &Name, hosts: &[Host]) -> Option<Policy> {
     let full_pool = if needs_room { state.full_pool_of(policy) } else { None };
     let mut removable = Candidates::default();
     let capacity = hosts.iter().filter(|host| host.is_capacity);
-    if capacity.clone().count() > scaling.desired as usize && !state.has_turn_in(cluster) {
+    if capacity.clone().count() > scaling.desired as usize && !state.has_batch_in(cluster) {
         let free = capacity
             .filter(|host| !host.orders.is_protected && !state.is_busy(cluster, &host.name))
             .filter_map(|host| Some((&host.name, host.machine.as_deref()?, host.verdict)));

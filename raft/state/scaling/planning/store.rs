@@ -20,7 +20,7 @@ pub(crate) fn store(state: &mut State, cluster: &Name, changes: &[ClusterChange]
                 state.record(Actor::System, NewFact::new(*kind).cause(*cause).host(host).cluster(cluster));
             }
             ClusterChange::Launch(reason) => launch(state, cluster, reason),
-            ClusterChange::NoteLaunch(None) => state.node_came(cluster),
+            ClusterChange::NoteLaunch(None) => state.reset_launch_backoff(cluster),
             ClusterChange::NoteLaunch(Some(failure)) => state.node_failed(cluster, failure.clone()),
             ClusterChange::CancelLaunch(host) => {
                 if let Some(run) = state

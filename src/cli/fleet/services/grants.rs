@@ -17,7 +17,7 @@ use crate::{complete, values};
 
 const QUESTION: &str = "Run these as root, through sudo";
 const HOSTS_SHOWN_MAX: usize = 8;
-const TROUBLES_SHOWN_MAX: usize = 24;
+const PROBLEMS_SHOWN_MAX: usize = 24;
 
 #[derive(Args, Debug)]
 pub(super) struct GrantArgs {
@@ -181,11 +181,11 @@ fn summarize(services: &[ServiceStatus]) {
     if !lacking.is_empty() {
         eprintln!("These can't be read yet:");
     }
-    for service in lacking.iter().take(TROUBLES_SHOWN_MAX) {
+    for service in lacking.iter().take(PROBLEMS_SHOWN_MAX) {
         eprintln!("  {}  {}: {}", service.node, service.pack, cell(&service.reason));
     }
-    if lacking.len() > TROUBLES_SHOWN_MAX {
-        eprintln!("  and {} more", lacking.len() - TROUBLES_SHOWN_MAX);
+    if lacking.len() > PROBLEMS_SHOWN_MAX {
+        eprintln!("  and {} more", lacking.len() - PROBLEMS_SHOWN_MAX);
     }
     if services.iter().any(|service| service.grant.is_some()) {
         eprintln!("`rscaler services grant` shows what root has to allow, and offers to do it.");
