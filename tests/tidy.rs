@@ -1,5 +1,5 @@
 //! Checks rules for the source code that lints don't cover.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 #[path = "tidy/promises.rs"]
 mod promises;

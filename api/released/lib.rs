@@ -1,5 +1,5 @@
 //! The Rust items that releases have offered as `rscaler-api`, under all their paths. The program does not use this crate.
-#![allow(missing_docs, deprecated, reason = "the items are described where they come from")]
+#![allow(deprecated, reason = "it re-exports deprecated items")]
 
 pub mod client;
 pub mod context;

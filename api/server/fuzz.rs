@@ -1,6 +1,6 @@
 //! Fuzz targets for everything that clients can send over HTTP. `tests/fuzz` runs them; `rscaler_replication::testing::fuzz` has those
 //! for the layers below. Whatever the bytes are, they must be either read or refused.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -4,6 +4,7 @@
 //! of their kind, all at the top level ([`Resource`]). Unknown fields are errors. Durations are strings such as `5m`
 //! ([`Span`]), timestamps are RFC 3339 ([`Time`]). Some texts may refer to a secret or a file instead:
 //! `{secret: NAME}`, `{file: NAME}` ([`Text`]).
+#![warn(missing_docs, reason = "the doc comments become the OpenAPI description and the reference")]
 
 pub mod cron;
 mod documents;

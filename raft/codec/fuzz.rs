@@ -1,5 +1,5 @@
 //! What the fuzz targets of all crates share.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 use std::path::{Path, PathBuf};
 

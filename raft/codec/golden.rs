@@ -6,7 +6,7 @@
 //! compile until it is added here, because the `variants!` lists are matches without a wildcard and structs are written with
 //! all fields. `UPDATE_GOLDEN=1` writes the files; `raft/DESIGN.md` ("How to change a format") explains when that is
 //! allowed.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -66,7 +66,7 @@ pub struct BackupRetention {
 }
 
 impl BackupRetention {
-    /// The most entries in each field: twice the highest `keep`.
+    /// `expiries` and `unverified` may each have at most this many entries. This is twice the largest `keep` that a plan may have.
     pub const ENTRIES_MAX: usize = 2000;
 }
 

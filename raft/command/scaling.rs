@@ -41,7 +41,7 @@ pub struct MachineSeen {
 }
 
 impl MachineSeen {
-    /// The most reports in one command.
+    /// One command may report the state of at most this many machines.
     pub const MACHINES_MAX: usize = 1000;
 }
 

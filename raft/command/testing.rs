@@ -1,5 +1,5 @@
 //! Commands as stored in the log, and their outcomes.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,4 @@
 //! A cluster as its planner sees it. `rscaler-state` fills these types, and `rscaler-planners` reads them. They are not stored.
-#![allow(missing_docs, reason = "most comments would only repeat a field's name")]
 
 use std::sync::Arc;
 use std::time::Duration;

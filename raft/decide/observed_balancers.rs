@@ -1,5 +1,4 @@
 //! The balancers of a cluster as its planner sees them. These types are not stored.
-#![allow(missing_docs, reason = "most comments would only repeat a field's name")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

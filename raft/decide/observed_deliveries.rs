@@ -1,5 +1,4 @@
 //! What a receiver has not accepted yet. This is the input of the planner for deliveries.
-#![allow(missing_docs, reason = "most comments would only repeat a field's name")]
 
 use std::time::Duration;
 

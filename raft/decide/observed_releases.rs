@@ -1,5 +1,4 @@
 //! How the hosts of a cluster differ from the releases that it wants. This is a part of [`crate::observed::Cluster`].
-#![allow(missing_docs, reason = "most comments would only repeat a field's name")]
 
 use rscaler_model::{Elapsed, Name};
 

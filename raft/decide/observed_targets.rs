@@ -1,5 +1,4 @@
 //! A host as the planner of AWS's target groups sees it. `rscaler-state` fills these types. They are not stored.
-#![allow(missing_docs, reason = "most comments would only repeat a field's name")]
 
 use rscaler_command::Attachment;
 use rscaler_model::{Balancer, Name, Registration};

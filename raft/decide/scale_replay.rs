@@ -75,8 +75,8 @@ pub struct Simulation {
 struct Moment {
     at: Timestamp,
     real_nodes: u32,
-    is_short: bool,
-    was_short: bool,
+    is_short_in_replay: bool,
+    was_really_short: bool,
 }
 
 impl Simulation {
@@ -120,9 +120,9 @@ impl Simulation {
         let loads =
             (0..now.readings.len()).filter_map(|at| scale::load_of(&situation, at, in_service.max(1)));
         let load = loads.fold(0.0, f64::max) - ROUNDING;
-        let is_short = load > f64::from(in_service);
-        let was_short = load > f64::from(now.nodes);
-        self.last = Some(Moment { at: now.at, real_nodes: now.nodes, is_short, was_short });
+        let is_short_in_replay = load > f64::from(in_service);
+        let was_really_short = load > f64::from(now.nodes);
+        self.last = Some(Moment { at: now.at, real_nodes: now.nodes, is_short_in_replay, was_really_short });
         for (_, cpu) in
             self.policy.rules.iter().zip(&mut situation.readings).filter(|(rule, _)| scale::has_ceiling(rule))
         {
@@ -161,8 +161,8 @@ impl Simulation {
         let long = now.at.0 - last.at.0;
         self.done.node_ms += long * i64::from(self.row.desired);
         self.done.real_node_ms += long * i64::from(last.real_nodes);
-        self.shortage.ms += long * i64::from(last.is_short);
-        self.shortage.real_ms += long * i64::from(last.was_short);
+        self.shortage.ms += long * i64::from(last.is_short_in_replay);
+        self.shortage.real_ms += long * i64::from(last.was_really_short);
     }
 
     fn apply_schedule(&mut self, rule: usize, at: Timestamp) {

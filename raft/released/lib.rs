@@ -1,5 +1,4 @@
 //! The Rust items that releases have offered as `rscaler-raft`, under all their paths. The program does not use this crate.
-#![allow(missing_docs, reason = "the items are described where they come from")]
 
 pub mod codec;
 pub mod command;

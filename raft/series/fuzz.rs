@@ -1,5 +1,5 @@
 //! Fuzz targets for blocks and rows of samples; see `rscaler_replication::testing::fuzz`.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 use super::block::{Codec, open};
 use super::encoding::codec::seal_row;

@@ -1,5 +1,5 @@
 //! What `rscaler_replication::testing::fuzz` tests of the state machine: entries as a log may contain them, and rows as a snapshot may.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 use super::State;
 use super::testing::{Driver, trigger};

@@ -9,7 +9,6 @@ use rscaler_model::{
 };
 
 /// The clocks, the settings, and the last number given to each kind of row.
-#[allow(missing_docs, reason = "the fields are those of `Globals`")]
 pub struct ImportedGlobals {
     pub elapsed: Elapsed,
     pub wall: Timestamp,

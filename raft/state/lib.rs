@@ -6,7 +6,7 @@
 //!
 //! `apply` hands each command to one of the *topics*: the modules below. A topic keeps its tables in its `tables.rs`, and only its
 //! folder can change them. Other topics read them, and ask for changes, through its methods. All topics share the globals (clock,
-//! settings, counters) and the series store.
+//! settings, sequences of ids) and the series store.
 //!
 //! The table is in the order of imports: a module imports only from those above it, which a test in `tests/tidy` checks. This order
 //! does not hold for calls. Every topic adds methods to [`State`], and any topic can call those without an import. So a run that ends
@@ -224,6 +224,7 @@ struct Globals {
     jumped_at: Elapsed,
     /// The term of the last tick.
     tick_term: u64,
+    /// Despite their names, this field and the next five hold the last id that was given out.
     next_peer: u64,
     next_session: u64,
     next_assignment: u64,
@@ -460,7 +461,8 @@ impl State {
         &self.series
     }
 
-    /// The series store, to confirm blocks that are stored. Nothing else outside [`State::apply`] may change it.
+    /// The series store, for the work of the storage, such as checkpoints and the jobs that write blocks. Only [`State::apply`] may
+    /// change its samples.
     pub fn series_mut(&mut self) -> &mut SeriesStore {
         &mut self.series
     }

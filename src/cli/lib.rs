@@ -1,7 +1,6 @@
 //! The commands that work through the public API, and what all commands share: contexts, output, failures and completion.
 //!
 //! Start reading at [`FleetCommand`]. [`grammar`] has the other spellings of the commands.
-#![allow(missing_docs, reason = "clap would show the documentation of commands as their help")]
 
 /// Replaces the macro of `std`, which panics if standard error is closed, as in `rscaler logs 7 2>&1 | head`.
 macro_rules! eprintln {

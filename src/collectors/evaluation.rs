@@ -5,7 +5,7 @@
 //! | kind | is due | if the last run has not ended | while this peer may not start work |
 //! | --- | --- | --- | --- |
 //! | [counters of clusters](crate::clusters) | at fixed times | skips the run | skips the run |
-//! | [rules and triggers](crate::rules) | at fixed times, and at once if new | skips the run | waits |
+//! | [rules and triggers](crate::rules) | at fixed times, and at once if new | skips the run, but waits if changed | waits |
 //! | [scaling policies](crate::policies) | an interval after the last run, and at once if new | waits | waits |
 //!
 //! Each kind runs in its own instance of the loop and has its own [`QueryPermits`], so that slow queries can't delay alerts or scaling.

@@ -93,7 +93,7 @@ impl<'a> Visit<'a> {
                     Some(Box::pin(read).await)
                 }
                 Work::Scrape(scrape) => Box::pin(exporters::scrape::of_node(self, job, scrape)).await,
-                // No node has such a job.
+                // Query counters are not read here, because `clusters.rs` evaluates them for a whole cluster.
                 Work::Query(_) => None,
                 // This needs no permit, because readings of the same JVM are combined into one request.
                 Work::Jmx(counter) => Some(

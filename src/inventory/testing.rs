@@ -1,6 +1,6 @@
 //! A control plane in memory, with real time and real hosts, for tests of code that works on nodes.
 
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

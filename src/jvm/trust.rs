@@ -18,7 +18,6 @@ const JKS_CERTIFICATE: u32 = 2;
 
 /// What is wrong with a trust store. Each message is written to follow `trust_store:`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum TrustStoreError {
     #[error("it has more than {} MiB", STORE_BYTES_MAX >> 20)]
     TooLarge,

@@ -38,7 +38,6 @@ const IN_PREFIX: [&str; 4] = ["bin", "lib", "lib64", "pyvenv.cfg"];
 
 /// Why an interpreter can't be used, or an environment can't be prepared.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum PythonError {
     #[error("{} does not work as Python 3: {error}", .program.display())]
     Broken { program: PathBuf, error: ProgramError },

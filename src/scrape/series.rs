@@ -20,7 +20,6 @@ pub(crate) enum Dialect {
 
 /// What a line lacks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs)]
 pub enum Expected {
     MetricName,
     LabelName,

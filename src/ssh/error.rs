@@ -12,7 +12,6 @@ pub(super) const QUOTED_CHARS_MAX: usize = 4096;
 ///
 /// The error of a dial begins with the `host:port` of the hop that failed. Keep that: alerts find a dead jump host by it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[allow(missing_docs, reason = "the messages explain the fields; `host` is `host:port`")]
 pub enum Error {
     /// There is no connection, or it was lost before anything was started. Nothing happened on the node; try again later.
     #[error("{host}: unreachable: {detail}")]

@@ -1,5 +1,5 @@
 //! Helpers for tests that use real sshd servers.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -3,7 +3,7 @@
 //! Each row of the table is a module here. CPU figures are the user and system time of all three peers. They are valid even on
 //! a busy machine; durations are only valid together with the load average, which is shown with them. Nothing is asserted
 //! except that answers are correct.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 mod command;
 mod failover;

@@ -6,7 +6,7 @@
 //! alone is shown for comparison.
 //!
 //! Nothing is asserted except that answers are correct, because the figures depend on the machine and its load.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 use std::path::Path;
 use std::process::{Command, Stdio};

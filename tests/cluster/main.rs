@@ -1,6 +1,6 @@
 //! Tests of whole control planes: real peer processes, real hosts with a real sshd, the HTTP API and the CLI. These tests never
 //! read a peer's private state.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 mod cli;
 mod demo;

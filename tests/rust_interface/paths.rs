@@ -394,3 +394,11 @@ mod kinds {
     const _: &[Kind] = &Kind::ALL;
     const _: fn(Kind) -> KindInfo = Kind::info;
 }
+
+/// A macro declares these conversions, so the comparison with `rust.txt` can't see them.
+const _: () = {
+    fn converts_both_ways<A: From<B>, B: From<A>>() {}
+    let _ = converts_both_ways::<rscaler_api::types::Match, rscaler_raft::model::Matching>;
+    let _ = converts_both_ways::<rscaler_api::types::NoData, rscaler_raft::model::NoData>;
+    let _ = converts_both_ways::<rscaler_api::types::Parse, rscaler_raft::model::Parse>;
+};

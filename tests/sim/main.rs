@@ -15,7 +15,7 @@
 //! scripts/torture --simulation --minutes 60     many runs
 //! scripts/torture --simulation --stalls         many runs whose only faults are stalls and starvation
 //! ```
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 mod asking;
 mod bugs;

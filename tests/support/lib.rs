@@ -1,5 +1,5 @@
 //! What tests and benchmarks start and talk to: control planes of real peers, hosts with a real sshd, JVMs, Prometheus and an EC2 API.
-#![allow(clippy::unwrap_used, clippy::should_implement_trait, missing_docs)]
+#![allow(clippy::unwrap_used, clippy::should_implement_trait)]
 
 pub mod check;
 pub mod ec2;

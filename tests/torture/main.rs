@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Start reading at [`round`]. `faults.rs` contains the faults, `load/` the work of the clients, and `check/` the checks.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 mod check_test;
 mod client;

@@ -4,7 +4,6 @@ use rscaler_types::FieldError;
 
 /// Why a file can't be converted into a dashboard.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "the message of each variant documents it")]
 pub enum Error {
     #[error("this is Grafana's model V2: export the dashboard with the model \"Classic\"")]
     ModelV2,

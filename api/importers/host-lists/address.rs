@@ -27,7 +27,6 @@ const SERVICES: &[(&str, u16)] = &[
 
 /// Why a text is not an address, a port or a range of hosts.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "the message of each variant documents it")]
 pub enum AddressError {
     #[error("write an address like `web01`, `ops@10.0.0.1:2222` or `[fd00::1]:22`")]
     Malformed,
@@ -53,7 +52,6 @@ pub enum AddressError {
 
 /// A host, and the user and the port that were written with it.
 #[derive(Clone)]
-#[allow(missing_docs)]
 pub struct Address {
     pub user: Option<String>,
     /// It may contain ranges.

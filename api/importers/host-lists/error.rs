@@ -12,7 +12,6 @@ use crate::table::TableError;
 ///
 /// A `place` says where the mistake is: `hosts.ini:3` in a file, `Line 3` in a pasted text, or only the name of the file.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "the message of each variant documents it")]
 pub enum Error {
     #[error(transparent)]
     File(#[from] FileError),

@@ -25,7 +25,6 @@ const SSH_PORT: u16 = 22;
 
 /// What a file says about a host. Nothing is checked yet, and no default is filled in.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[allow(missing_docs)]
 pub struct Host {
     pub name: String,
     pub hostname: String,
@@ -39,7 +38,6 @@ pub struct Host {
 
 /// How to log in to a host.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[allow(missing_docs)]
 pub struct Login {
     /// An SSH profile that exists already, and replaces all other fields.
     pub profile: Option<String>,

@@ -40,7 +40,6 @@ pub enum Secret {
         origin: String,
     },
     /// Like [`Secret::Typed`], for a key. It has several lines, so it has to come from a file.
-    #[allow(missing_docs)]
     UnknownFile { identity: String, origin: String },
 }
 

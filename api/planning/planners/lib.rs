@@ -2,10 +2,6 @@
 //!
 //! This crate knows neither the state machine nor feature levels, and reads no clock. `rscaler-observe` collects its inputs, and
 //! `rscaler-scheduler` runs it on the leader. No log replays through it, so its rules may change in any release.
-#![allow(
-    missing_docs,
-    reason = "inputs are plain structs, and most comments would only repeat a field's name"
-)]
 
 pub mod clusters;
 pub mod deliveries;

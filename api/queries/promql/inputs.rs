@@ -16,7 +16,7 @@ pub struct Inputs {
     pub pinned: Vec<Input>,
     /// The labels that `group_left` and `group_right` take from the other side.
     pub copied_labels: BTreeSet<String>,
-    /// The labels that the query sets itself, so that they say nothing about the series behind a result.
+    /// The query sets these labels itself, as `label_replace` and `count_values` do. So they can't identify a result's input series.
     pub made_labels: BTreeSet<String>,
 }
 

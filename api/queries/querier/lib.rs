@@ -59,7 +59,7 @@ pub enum Owner<'a> {
     Cluster(&'a Name),
     /// A rule that reads these clusters, for a result that has neither a node nor a cluster.
     Rule(&'a [ClusterSelector]),
-    /// A sender that is no node.
+    /// The series belongs to no node, cluster or rule, because its sender is not a managed host.
     Nobody,
 }
 
@@ -169,7 +169,7 @@ impl Querier {
         (self.earliest_ms.load(Ordering::Relaxed) < kept && kept > 0).then_some((kept, setting))
     }
 
-    /// Locks the state for one step.
+    /// Calls `read` while the state is locked, and then releases the lock. It fails without reading if the query's time is up.
     fn step<T>(&self, read: impl FnOnce(&State) -> T) -> Result<T, StorageError> {
         self.check_time()?;
         Ok(self.handle.read(read))

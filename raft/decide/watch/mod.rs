@@ -624,7 +624,7 @@ fn to_u8(position: usize) -> u8 {
     u8::try_from(position).unwrap_or(u8::MAX)
 }
 
-/// The most samples in evidence.
+/// A firing records at most this many samples to show why the trigger fired.
 const FIRING_SAMPLES_MAX: usize = SubjectReport::SAMPLES_MAX;
 
 fn evidence(key: &SeriesKey, sample: Sample) -> Evidence {

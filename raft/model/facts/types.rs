@@ -1,7 +1,6 @@
 //! The types and causes of facts. `docs/reference/event-types.md` describes them.
 //!
 //! The order of the variants is the stored format, and their names are part of the API: only append.
-#![allow(missing_docs, reason = "the manual has a sentence for each variant")]
 
 use serde::{Deserialize, Serialize};
 

@@ -45,7 +45,7 @@ pub struct BackupBucket {
 }
 
 impl BackupPlan {
-    /// The most plans of a control plane. A peer looks at each of them every second.
+    /// A control plane can have at most this many backup plans, because a peer checks each of them every second.
     pub const COUNT_MAX: usize = 16;
 
     /// The bucket, if the backups go to one.

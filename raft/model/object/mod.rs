@@ -95,7 +95,6 @@ macro_rules! kinds {
         /// A kind of configuration object.
         #[stored]
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-        #[allow(missing_docs, reason = "the names say it all")]
         pub enum Kind {
             $(#[since($kind::info().level)] $kind,)+
         }
@@ -152,7 +151,6 @@ kinds! {
 /// The content of an object, by kind. Large ones are boxed, or shared so that writes and runs don't copy their scripts.
 #[stored(variants = 17)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it all")]
 pub enum Spec {
     Cluster(Cluster),
     Node(Node),

@@ -40,9 +40,9 @@ pub struct GitSource {
 pub enum SyncPolicy {
     /// Only by a [`super::SyncProjectAction`].
     OnRequest,
-    /// Also by each run. If that fails, the run uses the newest version, and says so.
+    /// Each run fetches the repository, too. If the fetch fails, the run uses the newest stored version, and reports this.
     EachRun,
-    /// Also by each run, which fails if that does.
+    /// Each run fetches the repository, too. If the fetch fails, the run fails.
     EachRunOrFail,
 }
 

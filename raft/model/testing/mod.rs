@@ -1,5 +1,5 @@
 //! Values of the data model.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 pub mod access;
 pub mod alerts;

@@ -9,7 +9,7 @@ use crate::dictionary::count_down;
 /// One exporter, as one counter reads it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Target {
-    /// As in [`SeriesKey::node`].
+    /// Names the node or the cluster to which the series belong, in the same form as [`SeriesKey::node`].
     pub place: Arc<str>,
     /// The counter that stores its series.
     pub counter: Arc<str>,

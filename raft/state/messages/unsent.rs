@@ -89,7 +89,7 @@ fn thread_for(receiver: &Name, message: &Notification, listed: Option<&RunAlerts
     ThreadId { trigger: source.clone(), receiver: receiver.clone(), key }
 }
 
-/// Whether the latest message of a thread says that it fires.
+/// Returns whether the latest notification of a thread reports a problem that is still open: a firing alert or a failing schedule.
 pub(super) fn fires(state: &State, thread: &ThreadId) -> bool {
     if thread.key == schedules::KEY {
         let pagers = state.messages.failing_schedules.get(&thread.trigger);

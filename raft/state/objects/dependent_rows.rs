@@ -1,10 +1,10 @@
-//! What belonged to an object is kept for a day after a change has taken it away, so that [`rscaler_command::Command::Undo`] can give
-//! it back. Another object that gets the same name inherits nothing.
+//! When a change removes data that belongs to an object, this module keeps the data for a day, so that
+//! [`rscaler_command::Command::Undo`] can restore it. Another object that gets the same name inherits nothing.
 //!
 //! This applies if a change deletes an object, gives a host another cluster or address, unmarks a job as a release, or removes a password.
 //!
-//! The leader also sends that command for a host that an inventory lists again. No person has then confirmed that it is the same
-//! machine, and it may have been reinstalled. So the host gets its keys and releases only from [`crate::identity`], after its key check.
+//! The leader also sends `Undo` when an inventory lists a removed host again. That host gets its keys and releases back only after
+//! [`crate::identity`] has checked its SSH key, because no person has confirmed that it is the same machine and was not reinstalled.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,7 +42,7 @@ pub(crate) struct Kept {
 }
 
 /// The rows that an object had in other tables. Each kind has only some of these. Releases belong to both a job and a cluster, so they are
-/// kept separately, in `scaling::releases::deleted`.
+/// kept separately, in `releases::deleted`.
 #[stored(fields = 11)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct DependentRows {

@@ -1,6 +1,6 @@
 //! A state for tests. [`Driver`] does what `SharedState` and the leader do with it in a control plane.
 
-#![allow(clippy::unwrap_used, clippy::new_without_default, missing_docs)]
+#![allow(clippy::unwrap_used, clippy::new_without_default)]
 
 #[cfg(test)]
 mod early_fields;

@@ -106,7 +106,7 @@ pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
     output::print_line(&text)
 }
 
-/// Explains each place, the required ones first.
+/// Returns an explanation of each of these parts of a document. The required ones come first.
 fn explain_all(places: BTreeMap<&str, Place>) -> Vec<Explained> {
     let mut all: Vec<Explained> = places.iter().map(|(name, place)| place.explained(name)).collect();
     all.sort_by_key(|field| !field.required);

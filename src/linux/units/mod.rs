@@ -110,7 +110,8 @@ impl Units {
         }
     }
 
-    /// The units without a problem that are asked about next, in the order in which they have become due.
+    /// Returns at most [`ASKED_MAX`] units to query next. Services whose first process has changed come first. The inactive units
+    /// that are due follow, with the longest overdue first.
     fn due(&self, now_ms: i64) -> impl Iterator<Item = &String> {
         let mut inactive = Vec::from_iter(self.inactive.iter().filter(|(_, due_ms)| **due_ms <= now_ms));
         inactive.sort_by_key(|(_, due_ms)| **due_ms);

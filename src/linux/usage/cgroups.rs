@@ -222,7 +222,12 @@ impl Cgroups {
             let has_lasted = is_first || cgroup.scans > 1 || key.starts_with(CONTAINER) || cgroup.uses_much();
             let may_replace = cgroup.led_ms == now_ms && replaced < REPLACED_MAX;
             let is_wanted = cgroup.is_shown || has_lasted && (shown < SHOWN_MAX || may_replace);
-            if !is_wanted || !self.names.admits(key, cgroup.uses_much(), now_ms) || cgroup.is_shown {
+            if !is_wanted {
+                continue;
+            }
+            // This also records that the name is still in use, so it is called for the cgroups that are shown already, too.
+            let is_admitted = self.names.admits(key, cgroup.uses_much(), now_ms);
+            if !is_admitted || cgroup.is_shown {
                 continue;
             }
             if shown < SHOWN_MAX {

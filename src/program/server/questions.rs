@@ -46,7 +46,7 @@ pub(crate) struct LocalServices {
 struct Inner {
     handle: Handle,
     prompts: Prompts,
-    /// Lists the tasks of scripts, if this peer has Python.
+    /// This interpreter is used to list the tasks of Fabric scripts. It is `None` if this peer has no Python.
     python: Option<Python>,
     targets: Arc<Targets>,
     pool: Pool,

@@ -1,7 +1,7 @@
 //! A `$name` in single quotes is only text, unless something runs it.
 //!
-//! The ways from a text to a shell are too many to list. So quoted text counts as read, unless each command of the script is known
-//! not to run any.
+//! A variable in quoted text counts as read, unless every command of the script is known never to run text as code. This is
+//! because a script can pass text to a shell in too many ways to list them all.
 
 use std::collections::BTreeSet;
 

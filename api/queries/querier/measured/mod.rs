@@ -12,7 +12,8 @@
 //! | [`vanished`] | May an alert end? | those of the selector's range | is judged part by part |
 //! | [`freshness`] | Is a host's health or a scaling measure up to date? | one recent sample | counts as failed |
 //!
-//! A recording rule stores samples even if its inputs were not measured, so both also check those inputs ([`recording_rules`]).
+//! A recording rule stores samples even if its inputs were not measured, so alerts and health checks also check those inputs
+//! ([`recording_rules`]). Scaling measures do not.
 
 mod freshness;
 mod partial_readings;

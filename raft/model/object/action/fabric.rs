@@ -22,7 +22,7 @@ pub struct FabricAction {
     pub files: Vec<Name>,
     /// Whether the script can open TCP connections from the peer. It always reaches nodes, through its gateway.
     pub network: bool,
-    /// `None` in documents that don't say it.
+    /// Chooses between one `fab` process for all nodes and one for each node. It is `None` if the action's document does not set it.
     #[since(level::JOBS, old_form)]
     pub fab: Option<Fab>,
 }

@@ -31,7 +31,6 @@ pub struct ProjectAction {
 /// The program that runs the script of a [`ProjectAction`].
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it all")]
 pub enum Tool {
     Fabric(FabricAction),
     Ansible(AnsibleAction),

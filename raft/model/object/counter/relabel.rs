@@ -45,7 +45,6 @@ pub struct Relabel {
 }
 
 /// What a [`Relabel`] does.
-#[allow(missing_docs, reason = "they are Prometheus's")]
 #[stored(variants = 11)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum RelabelAction {

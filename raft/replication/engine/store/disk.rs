@@ -45,8 +45,8 @@ pub enum Opened {
 
 /// What changed since the last checkpoint.
 pub struct Changes {
-    /// Returns the changed rows, and the blocks that may be deleted some time after the rows are durable. Called on the
-    /// storage thread, because there may be many.
+    /// Returns the changed rows and the obsolete blocks. The blocks may be deleted only after the rows are durable. The storage
+    /// thread calls this function, because collecting many rows and blocks takes time.
     pub drain: Box<dyn FnOnce() -> Result<Drain, Error> + Send>,
     /// The position of the state.
     pub applied: Applied,

@@ -4,7 +4,7 @@
 //! The fuzzers are in `tests/fuzz`; `scripts/fuzz` runs them. Their seeds and the inputs that failed before are in
 //! `tests/fuzz/seeds`, and the normal tests run them through the same functions. Data that has an envelope is fuzzed without
 //! it, because a fuzzer can't guess a checksum.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 #[cfg(test)]
 mod seeds;

@@ -1,6 +1,6 @@
 //! Tests of whole control planes: consensus, joining, membership, snapshots, restarts.
 
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 mod compact;
 mod disk;

@@ -123,7 +123,7 @@ pub struct Policy {
     /// Whether the policy itself has `min: 0`.
     pub allows_zero: bool,
     pub desired: u32,
-    /// The hosts that serve or are coming, without those that will be removed.
+    /// Counts the hosts that serve, and the machines that are being launched or set up. Those that will be removed do not count.
     pub staying: u32,
     pub has_hosts: bool,
     /// Whether the cluster has hosts that rscaler has not made.

@@ -42,7 +42,8 @@ pub(super) struct Index {
     pub(super) deleted: Vec<u32>,
 }
 
-/// A [`BlockInfo`] as differences of its numbers, most of which take one byte, and its two checksums.
+/// Stores a [`BlockInfo`] in an index: its seven [`numbers`], its digest and its CRC. Each number is stored as the difference from
+/// the same number of the previous entry, because most differences need only one byte.
 type Entry = ([i64; 7], [u8; 4], [u8; 4]);
 
 pub(super) fn numbers(info: &BlockInfo) -> [i64; 7] {
