@@ -1,4 +1,4 @@
-//! Applies an entry of the log: once for each request, and by the file that knows its command.
+//! Applies an entry of the log. Each request is applied only once, by the module that handles its command.
 
 use super::State;
 use crate::{identity, limits};
@@ -164,7 +164,7 @@ impl State {
             Command::SeeMachines(seen) => self.see_machines(index, seen),
             // `consensus/machine/mod.rs` compares the digests. The state does not change.
             Command::VerifyDigest { .. } => Ok(Reply::Done),
-            // The level of each command is recorded.
+            // This command has nothing left to do, because the feature level of every command is recorded anyway.
             Command::UseLevel(_) => Ok(Reply::Done),
         }
     }

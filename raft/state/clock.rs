@@ -1,4 +1,5 @@
-//! Ticks: they move the replicated clock, and do what is due by then. Deadlines are checked here and nowhere else.
+//! Applies ticks. A tick advances the replicated clock, and does the work that is due by then. Deadlines are checked here and nowhere
+//! else.
 
 use std::time::Duration;
 
@@ -8,8 +9,8 @@ use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_model::wall_clock::{News, expiry};
 use rscaler_model::{Actor, Elapsed, FactDetail, FactType, PeerId, PeerRole, SeriesId, Timestamp};
 
-/// The most that one tick moves the clock, in ms. So when a suspended leader continues, its first tick does not expire
-/// all sessions and tasks.
+/// One tick advances the clock by at most this many milliseconds. So when a suspended leader continues, its first tick does not expire all
+/// sessions and tasks.
 const DELTA_MAX_MS: u32 = 2_000;
 /// If the wall clock goes forward by more than this at once, the control plane had stopped for that time.
 const PAUSE: Duration = Duration::from_secs(5);
@@ -82,7 +83,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// The part of a tick that deletes samples. A whole tick would fire triggers for the samples that full disks refuse.
+    /// Does only the part of a tick that deletes samples, to free disk space. A whole tick would fire triggers for missing data, because
+    /// full disks refuse new samples.
     pub(super) fn free_space(&mut self, index: u64, delta_ms: u32) -> Outcome {
         self.count_down_deletion_delay(Duration::from_millis(u64::from(delta_ms.min(DELTA_MAX_MS))));
         self.globals.expire_next.get_or_insert(SeriesId(0));
@@ -94,7 +96,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Records what a peer's wall clock shows. `begins` says that the peer opens a session.
+    /// Records the time that a peer's wall clock shows. `begins` is true if the peer is opening a session.
     pub(super) fn hear_clock(&mut self, peer: PeerId, shown: Timestamp, begins: bool) {
         let now = self.globals.clock.elapsed;
         let rows = self.peers.by_id().iter().filter(|(_, row)| row.role == PeerRole::Voter);

@@ -1,4 +1,5 @@
-//! What `rscaler_replication::testing::fuzz` tests of the state machine: entries as a log may contain them, and rows as a snapshot may.
+//! The fuzz targets of the state machine, for `rscaler_replication::testing::fuzz`. They apply arbitrary log entries and load arbitrary
+//! snapshot rows.
 #![allow(clippy::unwrap_used)]
 
 use super::State;
@@ -17,7 +18,8 @@ pub fn settled() -> Driver {
     driver
 }
 
-/// Applies proposals one after the other. An empty part lets a second pass, and a part of a single byte is a restart.
+/// Splits `data` into parts, and applies each part as a proposal. An empty part advances the time by a second, and a part of a single byte
+/// causes a restart.
 pub fn apply(data: &[u8]) {
     let mut driver = settled();
     for part in parts(data) {

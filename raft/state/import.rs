@@ -1,5 +1,5 @@
-//! What a conversion needs in order to take in facts that an earlier release has decided. No entry of the log leads here: a
-//! conversion happens before the first one, and other peers get its result as a snapshot.
+//! Lets a conversion import data and decisions of an earlier rscaler release. No log entry calls these functions: a conversion happens
+//! before the first entry, and other peers get its result as a snapshot.
 
 use super::{Globals, State, prefix};
 use rscaler_command::{Change, FieldError, Outcome, Rejection, Reply};
@@ -26,7 +26,7 @@ pub struct ImportedGlobals {
 }
 
 impl ImportedGlobals {
-    /// The key and the value of their row.
+    /// Returns the encoded key and value of the row that stores the globals.
     pub fn row(self) -> (Vec<u8>, Vec<u8>) {
         let globals = Globals {
             clock: Clock { elapsed: self.elapsed, wall: self.wall, expiry: self.wall },
@@ -53,7 +53,8 @@ pub fn plan_row(action: &Action) -> (Vec<u8>, Vec<u8>) {
 }
 
 impl State {
-    /// Like [`rscaler_command::Command::Configure`], without limits on sizes, and in spite of the errors that are `excused`.
+    /// Applies changes like [`rscaler_command::Command::Configure`], but enforces no size limits, and ignores the errors that `excused`
+    /// accepts.
     pub fn import_changes(
         &mut self,
         index: u64,
@@ -89,7 +90,7 @@ impl State {
         TaskId(self.globals.next_task)
     }
 
-    /// Gives a queued task to a live session, as this attempt. Does nothing if the task is beyond that attempt.
+    /// Assigns a queued task to a live session, with this attempt number. Does nothing if the task has already reached that attempt.
     pub fn import_attempt(&mut self, id: TaskId, attempt: u32, session: u64) {
         let Some((peer, _)) = self.sessions().find(|(_, live)| live.epoch == session) else { return };
         if self
@@ -111,7 +112,7 @@ impl State {
         self.peers.import_join_token(hash, JoinToken { expires, role, proof, used: None });
     }
 
-    /// Ends an imported entry. What it has deleted is gone at once, and only the ticks say what time it is.
+    /// Finishes an imported entry. The objects that it has deleted are gone at once, and only ticks set the time.
     pub fn settle_import(&mut self) {
         self.changes_made = 0;
         while !self.objects.pending_deletions().is_empty() {

@@ -217,8 +217,7 @@ pub struct State {
 struct Globals {
     clock: Clock,
     clocks: PeerClocks,
-    /// Set when the wall clock was set back: samples may then have a time in the future. This is the next series to check
-    /// for them.
+    /// The next series to check for samples with a time in the future. It is set when the wall clock was set back.
     future_samples_from: Option<SeriesId>,
     /// When the wall clock last jumped, forwards or backwards.
     jumped_at: Elapsed,
@@ -231,15 +230,15 @@ struct Globals {
     next_run: u64,
     next_task: u64,
     next_event: u64,
-    /// The end of the audit trail. It outlives its event, so the chain never begins anew.
+    /// The last link in the chain of the audit trail. It is kept after its event is deleted, so the chain never restarts.
     last_link: Link,
     /// When the control plane last began to go through all series and delete old samples.
     expired_at: Elapsed,
-    /// The next series to go through; absent if all are done.
+    /// The next series in which old samples are deleted. It is `None` if all series are done.
     expire_next: Option<SeriesId>,
     /// Since when the control plane has run without a pause, by the wall clock.
     resumed: Timestamp,
-    /// Read them with [`State::settings`]: below the level [`level::TAGS`], one of them is in another row.
+    /// Read the settings with [`State::settings`], because below the level [`level::TAGS`] one of them is stored in another row.
     settings: Settings,
     settings_version: u64,
     keys: KeyInUse,
@@ -322,7 +321,7 @@ impl State {
         self.notices.insert(notice);
     }
 
-    /// What changed since the last call.
+    /// Returns and clears the notices about what has changed since the last call.
     pub fn take_notices(&mut self) -> BTreeSet<Notice> {
         std::mem::take(&mut self.notices)
     }
@@ -347,7 +346,7 @@ impl State {
         State::load_erased(&mut rows.into_iter(), &mut blocks.into_iter(), applied)
     }
 
-    /// Not generic, so that it is compiled once and not in each crate that loads a state.
+    /// Does the work of `load`. It is not generic, so that it is compiled once and not in each crate that loads a state.
     fn load_erased(
         rows: &mut dyn Iterator<Item = (Vec<u8>, Vec<u8>)>,
         blocks: &mut dyn Iterator<Item = BlockMeta>,

@@ -63,9 +63,9 @@ pub const PINS_BYTES: u64 = 64 << 20;
 pub const RECORDS_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 64 << 20 };
 /// Budget of the history of releases, and again of the files and projects that its entries pin.
 pub const RELEASE_HISTORY_BYTES: u64 = 64 << 20;
-/// Budget of removed objects with what belonged to them. The files of projects count for [`CONFIG_BYTES`].
+/// Budget of removed objects and their related data. The files of projects count towards [`CONFIG_BYTES`] instead.
 pub const DEPENDENT_ROWS_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 64 << 20 };
-/// The facts of machines whose hosts were deleted or got other addresses.
+/// Budget of the facts of machines whose hosts were deleted or got other addresses.
 pub const DEPARTURES_BYTES: u64 = 64 << 20;
 /// Budget of the output of tasks.
 pub const OUTPUT_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 128 << 20 };
@@ -103,7 +103,7 @@ pub const DISK_BYTES_MIN: u64 = 7 << 30;
 
 const _: () = assert!(8 * STATE_BYTES + 4 * LOG_BYTES_KEPT <= DISK_BYTES_MIN);
 
-// The largest run of a trigger can start if no other run is active: all triggers together may use three quarters.
+// Check that the largest run of a trigger can start if no other run is active. All triggers together may use three quarters of the budget.
 const _: () = assert!(
     (STEPS_MAX * ACTION_BYTES_MAX) as u64 <= OPEN_PLANS_BYTES / 4 * 3 && OPEN_PLANS_BYTES < RUNS_BYTES / 2
 );
@@ -111,7 +111,7 @@ const _: () = assert!(COMMAND_BYTES_MAX < rscaler_codec::BYTES_MAX);
 
 /// How long the rows of a deleted object are kept, for an undo or for the return of its machine.
 pub(crate) const KEPT_FOR: Duration = if cfg!(test) { Duration::from_secs(600) } else { DAY };
-/// The most jump hosts on the way to a host.
+/// The path to a host may have at most this many jump hosts.
 pub(crate) const JUMPS_MAX: usize = 8;
 
 /// A number of bytes as text: `16 MiB`, `1000 bytes`.

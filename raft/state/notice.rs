@@ -27,11 +27,11 @@ pub enum Notice {
     Check(Name, Name),
     /// A trigger's state changed.
     Trigger(Name),
-    /// The machine of a node has come further, or was deleted.
+    /// The machine of a node has made progress, or was deleted.
     Machine(Name),
     /// The scaling state of a cluster changed.
     Scaling(Name),
-    /// A time of a schedule has come, or its run has begun.
+    /// A schedule has become due, or its run has begun.
     Schedule(Name),
     /// There is a new event.
     Event(EventId),
@@ -40,8 +40,8 @@ pub enum Notice {
 }
 
 impl Notice {
-    /// Whether it may change what peers have to do: which nodes to collect, which tasks to run, which peers belong to the
-    /// control plane. Changes that come in large numbers do not: samples, output, events, contents of files.
+    /// Returns whether this notice may change what peers have to do: which nodes to collect, which tasks to run, or which peers belong to
+    /// the control plane. This is false for the frequent changes: samples, output, events and the contents of files.
     pub fn is_of_work(&self) -> bool {
         match self {
             Notice::Object(kind, _) => *kind != Kind::File,

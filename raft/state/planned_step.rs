@@ -50,7 +50,7 @@ impl Planned {
         Planned { step, action: Arc::clone(action), job: None, results: BTreeMap::new() }
     }
 
-    /// The same step as in an earlier run, without its approval. `action` is the one that the step names by its id.
+    /// Builds a copy of a step of an earlier run, without its approval. `action` is the action whose id the step has.
     pub(crate) fn like(step: &RunStep, action: &Arc<Action>) -> Planned {
         let mut planned =
             Planned::new(step.action.clone(), (step.plan, action), &step.target, step.on_failure);
@@ -82,13 +82,13 @@ impl Planned {
         &self.step
     }
 
-    /// The same step in a rollout.
+    /// Returns this step as the given `part` of a rollout.
     pub(crate) fn in_rollout(mut self, part: StepPart) -> Planned {
         self.step.part = part;
         if self.action.kind.content().needs_node() { self } else { self.at(Target::Nowhere) }
     }
 
-    /// The job that it is a step of.
+    /// Returns the job to which this step belongs.
     pub(crate) fn job(&self) -> Option<&Arc<JobRun>> {
         self.job.as_ref()
     }
@@ -101,7 +101,7 @@ impl Planned {
         (self.step, self.action)
     }
 
-    /// The same step with the action that `change` returns, if it returns one.
+    /// Replaces the step's action by the one that `change` returns. If `change` returns `None`, the step stays as it is.
     pub(crate) fn changed(mut self, change: impl FnOnce(&Action) -> Option<Action>) -> Planned {
         if let Some(action) = change(&self.action) {
             (self.step.plan, self.action) = (PlanId::of(&action), Arc::new(action));
@@ -109,7 +109,7 @@ impl Planned {
         self
     }
 
-    /// See [`Action::careful_spread`].
+    /// Gives the step's action its [`Action::careful_spread`], unless the step's target is `Target::Script`.
     pub(crate) fn careful(self) -> Planned {
         if self.step.target == Target::Script {
             return self;
@@ -122,7 +122,7 @@ impl Planned {
         self
     }
 
-    /// The same step with further values, which replace those that it has.
+    /// Adds these values to the step. They replace existing values with the same names.
     pub(crate) fn also_with(mut self, arguments: &Arguments) -> Planned {
         self.step.with.extend(arguments.clone());
         self
@@ -146,7 +146,7 @@ impl Planned {
         self
     }
 
-    /// The same step, which also waits for this approval.
+    /// Makes the step also wait for this approval.
     pub(crate) fn approved_by(mut self, rule: Option<Approval>) -> Planned {
         let own = self.step.approval.as_ref().map(|approval| approval.rule);
         let rule = Approval::stricter(rule, own);
@@ -154,14 +154,14 @@ impl Planned {
         self
     }
 
-    /// A step that does a part of this one. Only the first part asks for approval.
+    /// Builds a step that does a part of this step's work. Only the first part asks for approval.
     pub(crate) fn part(&self, action: Arc<Action>, target: &Target, is_inner: bool) -> Planned {
         let step = RunStep { plan: PlanId::of(&action), target: target.clone(), ..self.step.clone() };
         let planned = Planned { step, action, job: None, results: BTreeMap::new() };
         if is_inner { planned.inside(self) } else { planned }
     }
 
-    /// The same step as a part of `outer`, from which it takes the values for its parameters.
+    /// Makes this step a part of `outer`, from which it takes the values for its parameters.
     pub(crate) fn inside(mut self, outer: &Planned) -> Planned {
         let mut arguments = outer.step.with.clone();
         arguments.retain(|name, _| self.action.parameters.iter().any(|parameter| parameter.name == *name));

@@ -11,7 +11,7 @@ pub type Before = Option<Arc<Object>>;
 /// An object after a change; `None` if it was deleted.
 pub type After = Option<Arc<Object>>;
 
-/// What changes would do, without doing it.
+/// A preview of the effect of some changes, computed without applying them.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Preview {
     /// The effect of each change, in order.

@@ -8,7 +8,7 @@ pub fn kind_of(run: &Run) -> Option<SourceKind> {
     Some(run.job.as_ref()?.choices.source.as_ref()?.kind)
 }
 
-/// Whether a run goes back to an earlier release, by a person's order or by itself.
+/// Returns whether a run goes back to an earlier release, either at a person's request or automatically.
 pub(crate) fn is_rollback(run: &Run) -> bool {
     kind_of(run).is_some_and(|kind| kind != SourceKind::Promotion)
 }

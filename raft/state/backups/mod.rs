@@ -22,12 +22,12 @@ use rscaler_model::{
     BackupPlan, Executor, FactDetail, FactType, Kind, Name, Object, Origin, PeerId, Times, Timestamp, stored,
 };
 
-/// The longest location, warning or reason that is kept.
+/// A backup's location, warning or failure reason is truncated to this many bytes.
 const TEXT_BYTES_MAX: usize = 2048;
-/// For how many edits of a plan its earlier backups are kept.
+/// At most this many earlier versions of a plan are remembered, so that their backups are kept.
 const EARLIER_PLANS_MAX: usize = 32;
 
-/// How far a backup plan has come.
+/// The progress of a backup plan: its last backup, its failures, and the backup that is running.
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct BackupProgress {
@@ -37,7 +37,7 @@ pub struct BackupProgress {
     pub failure: Option<(Timestamp, String)>,
     /// The session that began an unfinished backup, and when it did. That session may have ended since.
     pub begun: Option<(Executor, Timestamp)>,
-    /// Whether no backup has begun since one of these changed: the destination, the plan while it was failing, or the recovery key.
+    /// True if no backup has begun since the destination or the recovery key changed, or since a failing plan was edited.
     pub is_untried: bool,
     /// How many tries in a row have failed after the first.
     #[since(EVIDENCE)]
@@ -57,13 +57,13 @@ pub struct BackupProgress {
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct EarlierPlan {
-    /// When a backup was due.
+    /// The times at which this version of the plan made backups.
     pub times: Times,
     /// How many of the newest backups the plan kept.
     pub keep: u32,
     /// When the last backup before the edit began.
     pub last_backup: Timestamp,
-    /// When it was edited.
+    /// When this version of the plan was replaced by an edit.
     pub edited: Timestamp,
 }
 
@@ -75,7 +75,7 @@ pub struct GoodBackup {
     pub at: Timestamp,
     /// The name of the peer that made it.
     pub peer: String,
-    /// Where it is.
+    /// The location at which the backup is stored.
     pub stored: StoredBackup,
 }
 
@@ -85,7 +85,7 @@ impl State {
         self.objects_of(Kind::BackupPlan).filter_map(|(name, object)| Some((name, object.spec.get()?)))
     }
 
-    /// How far a plan has come. A backup that was begun by a session that is over is left out.
+    /// Returns the progress of a plan. An unfinished backup is left out if the session that began it has ended.
     pub fn backup_progress(&self, plan: &Name) -> BackupProgress {
         let mut progress = self.backups.by_plan.get(plan).map(|row| (**row).clone()).unwrap_or_default();
         progress.begun.take_if(|(maker, _)| !self.has_session(maker.peer, maker.session));
@@ -98,7 +98,7 @@ impl State {
         planned.chain(self.globals.backup_downloaded).max()
     }
 
-    /// The newest key that a confirmed copy of the keyring has.
+    /// Returns the id of the newest key in a confirmed copy of the keyring.
     pub fn saved_key(&self) -> Option<u32> {
         self.globals.saved_key
     }
@@ -305,7 +305,7 @@ fn count_failure(_: &State, progress: &mut BackupProgress) {
     }
 }
 
-/// Remembers the times and the count of an edited plan, so that its existing backups don't expire early.
+/// Remembers the `times` and `keep` of a plan from before an edit, so that its existing backups don't expire early.
 fn keep_earlier_plan(state: &mut State, name: &Name, before: &BackupPlan, after: &BackupPlan) {
     // A new location also counts as a change: it may be the old one spelled differently, or the plan may return to the old one.
     let has_changed = !before.has_place_of(after) || before.times != after.times || before.keep != after.keep;

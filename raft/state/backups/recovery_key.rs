@@ -11,13 +11,13 @@ use rscaler_model::{FactType, Name, Origin, Timestamp, stored};
 #[stored(fields = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RecoveryKey {
-    /// Its public half, an X25519 key.
+    /// The public half of the recovery key, an X25519 key.
     pub public: [u8; 32],
     /// When it was set.
     pub created: Timestamp,
-    /// Whether a person has shown the secret half.
+    /// Whether a person has proved that they have the secret half.
     pub is_confirmed: bool,
-    /// Whether a good backup was made for it.
+    /// Whether a good backup was made with this recovery key.
     pub has_backup: bool,
 }
 
@@ -55,7 +55,7 @@ impl State {
         self.globals.recovery_key =
             Some(RecoveryKey { public, created, is_confirmed: false, has_backup: false });
         self.globals_changed.set();
-        // The key opens no backup yet, so each plan makes one now.
+        // No existing backup can be decrypted with the new key, so each plan makes a backup now.
         let plans: Vec<Name> = self.backups.by_plan.iter().map(|(name, _)| name.clone()).collect();
         for plan in plans {
             if let Some(progress) = self.backups.by_plan.get_mut(&plan) {

@@ -11,7 +11,7 @@ use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{MachineStage, Name, Registration, Scaling};
 
 impl State {
-    /// The hosts of a cluster whose registration has to change, each with what it should become.
+    /// Returns the hosts of a cluster whose registration has to change, each with the wanted registration state.
     pub fn wanted_attachments(&self, cluster: &Name) -> Vec<(&Name, Attachment)> {
         let nodes = self.nodes_of(cluster).filter(|node| is_compared(self, node)).collect();
         let mut changes = Vec::new();
@@ -74,7 +74,7 @@ impl State {
         self.balancing
             .withdrawals
             .insert(profile.clone(), Withdrawals { revision: revision + 1, ..withdrawals.clone() });
-        // Only this command adds rows, so deleting those of deleted profiles here bounds the table.
+        // Delete the rows of deleted profiles. Only this command adds rows, so doing it here limits the size of the table.
         let profiles = self.balancing.withdrawals.iter().map(|(name, _)| name);
         let deleted: Vec<Name> = profiles.filter(|name| self.ec2_profile(name).is_none()).cloned().collect();
         for name in deleted {

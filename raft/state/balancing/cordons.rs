@@ -12,7 +12,7 @@ use rscaler_model::{Actor, Cordon, FactCause, FactDetail, FactType, MachineStage
 
 const READING_WAIT_MAX: Duration = Duration::from_secs(60);
 const EVALUATION_WAIT: Duration = Duration::from_secs(20);
-/// The most cordons that end in one tick.
+/// One tick ends at most this many expired cordons.
 const EXPIRED_MAX: usize = 100;
 
 impl State {
@@ -138,7 +138,7 @@ impl State {
         }
     }
 
-    /// How long it takes until each counter of a node has been read again, and triggers have been evaluated with that.
+    /// Returns how long it takes to read each counter of a node again, and to evaluate the triggers with the new samples.
     pub(super) fn time_for_new_readings(&self, node: &Name) -> Duration {
         let intervals = self.checks_of(node).filter_map(|(counter, _)| Some(self.counter(counter)?.interval));
         intervals.max().unwrap_or_default().min(READING_WAIT_MAX) + EVALUATION_WAIT

@@ -12,7 +12,7 @@ use rscaler_command::Attachment;
 use rscaler_model::holds::{NotBack, words};
 use rscaler_model::{Actor, FactType, Name, Origin, Run, RunId, Timestamp, stored};
 
-/// The most hosts whose alert suppression ends in one tick.
+/// One tick ends the alert suppression of at most this many hosts.
 const EXPIRED_MAX: usize = 1000;
 
 /// Marks a host as part of the current batch of a run. Meanwhile the host counts as capacity, and is neither replaced nor deleted.
@@ -34,7 +34,7 @@ pub(crate) struct Stranding {
 }
 
 impl State {
-    /// The run in whose present batch a node is, if that run drains it.
+    /// Returns the run that has this node in its current batch, if that run drains the node.
     pub fn turn_of(&self, node: &Name) -> Option<RunId> {
         self.balancing.host(node).turn.map(|turn| turn.run)
     }
@@ -55,7 +55,7 @@ impl State {
         turns.filter(move |(_, node)| self.node(node).is_some_and(|host| clusters.contains(&host.cluster)))
     }
 
-    /// Whether a run that drains has a batch in a cluster.
+    /// Returns whether a run that drains hosts currently has a batch in this cluster.
     pub(crate) fn has_batch_in(&self, cluster: &Name) -> bool {
         let mut in_batches = self.open_rollouts().flat_map(|rollout| &rollout.batch);
         in_batches.any(|node| {
@@ -121,7 +121,7 @@ impl State {
     pub fn may_get_requests(&self, node: &Name) -> bool {
         let Some(cluster) = self.node(node).map(|host| &host.cluster) else { return false };
         let has_balancers = !self.service_of(cluster).balancers.is_empty();
-        // A listed name that no host has may be this host's name from before a rename.
+        // If a balancer lists a name that no host has, that may be this host's name from before a rename.
         let mut listed = super::balancers::records(self, cluster).flat_map(|record| &record.listed);
         let has_old_name = self.machine(node).is_none() && listed.any(|name| self.node(name).is_none());
         let is_unknown = has_old_name || self.awaits_hosts(cluster);
@@ -197,7 +197,7 @@ impl State {
         }
     }
 
-    /// Called when a job has done its work on a node, or has undone it.
+    /// Ends the stranding of a node if this job has caused it. It is called when the job has done its work on the node, or has undone it.
     pub(crate) fn end_stranding_by(&mut self, node: &Name, job: &Name) {
         if self.balancing.host(node).stranding.as_ref().is_some_and(|stranding| stranding.job == *job) {
             self.end_stranding(Actor::System.into(), node);

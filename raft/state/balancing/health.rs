@@ -1,4 +1,4 @@
-//! Which hosts the health check applies to. The planner judges them.
+//! Determines which hosts the health check applies to. The planner decides whether they are healthy.
 
 use super::{HealthGate, versioned};
 use crate::State;
@@ -16,7 +16,7 @@ impl State {
         self.has_rotation() && (is_of_policy || self.own_service_of(cluster).unhealthy.is_some())
     }
 
-    /// Whether it would change anything if a node were shown to be healthy.
+    /// Returns whether a healthy reading of this node would change anything.
     pub fn awaits_health(&self, node: &Name) -> bool {
         versioned::needs_reading(self, node)
     }

@@ -14,16 +14,16 @@ use rscaler_model::{Application, Elapsed, Name, RunId, Timestamp, level, stored}
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Host {
-    /// Used only if the host has no machine. Otherwise the machine's row has this state.
+    /// The state of the host's application. It is used only if the host has no machine; otherwise the machine's row has this state.
     pub(crate) application: Application,
-    /// Why it needs a healthy reading before it serves, and since when.
+    /// Why the host needs a healthy reading before it serves, and since when.
     pub(crate) health_gate: Option<(HealthGate, Timestamp)>,
     /// The installed release of each job.
     pub(crate) releases: BTreeMap<Name, HostRelease>,
-    /// Set if it has missed a release, and does not serve until it has that.
+    /// This is set if the host has missed a release. The host does not serve until that release is installed.
     pub(crate) backlog: Option<Backlog>,
     pub(crate) attachment: Attachment,
-    /// When its provider announced that it takes the machine back.
+    /// When the provider announced that it will take the host's machine back.
     pub(crate) notice: Option<Timestamp>,
     pub(crate) leaving: Leaving,
     #[since(level::ROLLOUTS)]
@@ -32,22 +32,22 @@ pub(crate) struct Host {
     pub(crate) stranding: Option<Stranding>,
     #[since(level::PLANS)]
     pub(crate) notes: HealthNotes,
-    /// The address that the provider of its machine listed last. It is stored once the host is edited.
+    /// The address that the provider last listed for the host's machine. It is stored when the host is first edited.
     #[since(level::PLANS)]
     pub(crate) listed_address: Option<String>,
     #[since(level::PLANS)]
     pub(crate) install_failure: Option<InstallFailure>,
-    /// The last run of a release that found it out of service.
+    /// The last run of a release that found this host out of service.
     #[since(level::PLANS)]
     pub(crate) absent_before: Option<RunId>,
     /// The SSH keys that a person has deleted. They identify the machine that has the host's releases, and are kept until the host has keys
     /// again.
     #[since(level::PLANS)]
     pub(crate) forgotten_keys: Vec<String>,
-    /// Set from when all its SSH keys are replaced until it is known which releases it has.
+    /// This is set when all SSH keys of the host are replaced. It is cleared once it is known which releases the host has.
     #[since(level::PLANS)]
     pub(crate) key_change: Option<KeyChange>,
-    /// What the planner remembers about it. `apply` never decodes this.
+    /// The planner's own encoded data about the host. `apply` never decodes it.
     #[since(level::GUARD)]
     pub(crate) record: Vec<u8>,
 }
@@ -56,11 +56,11 @@ pub(crate) struct Host {
 #[stored(fields = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Leaving {
-    /// When its balancers stopped sending it work.
+    /// When the balancers stopped sending work to the node.
     pub(crate) unlisted_at: Option<Timestamp>,
     /// The time of its last sample that showed work.
     pub(crate) busy_at: Option<Timestamp>,
-    /// Whether it has been shown to be idle, or a person has said so.
+    /// Whether a sample has shown that the node is idle, or a person has said so.
     pub(crate) is_idle: bool,
 }
 
@@ -69,9 +69,9 @@ pub(crate) struct Leaving {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct HostRelease {
-    /// The run of the release, also if the node has caught up in another one.
+    /// The original run of the release, even if the node installed the release later in a catch-up run.
     pub run: RunId,
-    /// Its values and its ref, in words.
+    /// The release's parameter values and Git ref, as text for people.
     pub values: String,
     /// False if not all steps have succeeded on the node.
     pub is_whole: bool,
@@ -95,13 +95,13 @@ pub(crate) struct Backlog {
 pub enum Unconfirmed {
     /// This open run has begun to change the host.
     Changing(RunId),
-    /// A step of this run with `when: failed` or `when: cancelled` has worked on the host.
+    /// A step of this run with `when: failed` or `when: cancelled` has run on the host.
     RolledBack(RunId),
     /// The record is from a backup.
     Restored,
     /// The host has other keys, or has shown none at its new address. So it may be another machine.
     KeyChanged,
-    /// The host has got its name during this run, which may have changed it under another one.
+    /// The host got its name during this run. The run may have changed the host under its earlier name.
     Joined(RunId),
     /// This run has given the host another file, project version or result than the release had.
     #[since(rscaler_model::level::RECORDS)]
@@ -111,7 +111,7 @@ pub enum Unconfirmed {
     SkippedStep(RunId),
 }
 
-/// Why a host has not got a release. It is kept until the planner has decided what follows.
+/// Why the installation of a release on a host has failed. It is kept until the planner has decided what to do next.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct InstallFailure {
@@ -119,13 +119,14 @@ pub(crate) struct InstallFailure {
     pub(crate) was_unreachable: bool,
 }
 
-/// The replacement of all keys of a host.
+/// Records that all SSH keys of a host were replaced.
 #[stored(fields = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct KeyChange {
     pub(crate) at: Timestamp,
     /// Whether the last reading with the old keys has succeeded.
     pub(crate) was_reached: bool,
-    /// The time of the last sample with the old keys. The reading that meets a new key begins before `at`.
+    /// The time of the last sample that was read with the old keys. It is needed because the reading that finds a new key begins before
+    /// `at`.
     pub(crate) read_until: Option<Timestamp>,
 }

@@ -1,7 +1,8 @@
-//! Which nodes of a cluster serve. A node is in service unless it has an [`Absence`], and the balancers get those that are.
+//! Decides which nodes of a cluster serve. A node is in service unless it has an [`Absence`]. The balancers get the nodes that are in
+//! service.
 //!
-//! `verdict` computes this from the row of a [`host`], its cordon and its drain. `balancers` records the member lists that were sent
-//! to a cluster's own load balancers, and `target_groups` does the same for those of AWS.
+//! `verdict` computes this from the row of a [`host`], its cordon and its drain. `balancers` records the member lists that were sent to a
+//! cluster's own load balancers, and `target_groups` does the same for those of AWS.
 
 mod attachments;
 pub(crate) mod balancers;
@@ -33,27 +34,27 @@ use rscaler_model::{Cluster, Cordon, Kind, Name, Node, Object, RunId, Service, l
 /// Why a node is out of service.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Absence<'a> {
-    /// A person has taken it out.
+    /// A person has taken the node out of service.
     Cordoned(&'a Cordon),
-    /// It is in the present batch of this run.
+    /// The node is in the current batch of this run.
     Drained(RunId),
-    /// This run of this job has left it broken.
+    /// This run of this job has left the node broken.
     Stranded(RunId, &'a Name),
     /// Its machine is being made or set up.
     SettingUp,
     /// Its machine is being removed.
     Leaving,
-    /// It has missed a release. With the reason, if it has failed to get that.
+    /// The node has missed a release. If an attempt to install the release has failed, this holds the reason.
     Outdated(Option<&'a str>),
-    /// Its provider or its provider's load balancer finds that it does not work, or no peer can reach it.
+    /// The node's provider or the provider's load balancer reports that the node does not work, or no peer can reach the node.
     Failed,
     /// The cluster's health check has failed, and no healthy reading has followed.
     Unhealthy,
     /// It has stopped answering, and has had no healthy reading since.
     Silent,
-    /// It returns with its next healthy reading.
+    /// The node returns to service with its next healthy reading.
     Unproven,
-    /// It is new, and serves from its first healthy reading.
+    /// The node is new, and begins to serve after its first healthy reading.
     Untried,
 }
 
@@ -79,7 +80,7 @@ impl State {
         self.own_service_of(cluster) != Service::default()
     }
 
-    /// Whether the control plane looks after the size, the service or the release of a cluster.
+    /// Returns whether the control plane manages a cluster's size, which of its hosts serve, or its releases.
     pub fn is_managed(&self, cluster: &Name) -> bool {
         self.policy_of(cluster).is_some()
             || self.has_own_service(cluster)
@@ -108,7 +109,7 @@ impl State {
         versioned::members(self, cluster)
     }
 
-    /// Whether a host counts towards the desired number.
+    /// Returns whether a host counts towards the desired size of its cluster.
     pub(super) fn is_capacity(&self, host: &Name) -> bool {
         versioned::is_capacity(self, host)
     }
@@ -136,7 +137,7 @@ impl State {
         self.change_service(node, |state| state.balancing.change_host(node, change));
     }
 
-    /// Called when a node was created, changed or deleted.
+    /// Updates the service state of a host that has joined or left a cluster. It is called when a node was created, changed or deleted.
     pub(crate) fn host_changed(
         &mut self,
         name: &Name,

@@ -1,4 +1,4 @@
-//! Whether a node answers at all, as its readings show.
+//! Uses the readings of a node to decide whether the node answers at all.
 
 use std::time::Duration;
 

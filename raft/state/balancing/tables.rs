@@ -24,7 +24,7 @@ tables! {
         balancers: Table<(Name, u64), BalancerRecord> = Table::new(prefix::BALANCERS),
         /// What earlier rscaler releases have sent to all balancers of a cluster. The first plan replaces it with rows in `balancers`.
         old_sendings: Table<Name, Balancing> = Table::new(prefix::BALANCING),
-        /// By EC2 profile.
+        /// The changes at AWS that rscaler has yet to undo, by the name of the EC2 profile.
         withdrawals: Table<Name, Withdrawals> = Table::new(prefix::WITHDRAWALS),
     }
 }

@@ -13,7 +13,7 @@ use rscaler_model::{
 use super::{Absence, versioned};
 use crate::State;
 
-/// How many failed attempts to catch up a new instance makes before it serves again without the release.
+/// After this many failed attempts to install a missed release, a new instance serves again without the release.
 const TRIES_MAX: u32 = 5;
 
 /// The hosts that have load balancers at AWS, by EC2 profile. A profile without hosts is listed while it has a change to undo.
@@ -75,7 +75,7 @@ pub fn arns_of(state: &State, cluster: &Name) -> Vec<String> {
     state.own_service_of(cluster).target_groups.iter().map(|group| group.arn.clone()).collect()
 }
 
-/// All profiles whose credentials the target groups of a cluster may be changed with.
+/// Returns all EC2 profiles whose credentials may be used to change the target groups of a cluster.
 pub fn profiles_of(state: &State, name: &Name, cluster: &Cluster) -> BTreeSet<Name> {
     let mut profiles = BTreeSet::from_iter(named_profile(cluster).cloned());
     profiles.extend(deploy_profile(state, name));
@@ -101,7 +101,7 @@ pub fn instance_of<'a>(state: &'a State, node: &Name) -> Option<&'a str> {
     if matches!(machine.source, MachineSource::Ec2(_)) { machine.instance.as_deref() } else { None }
 }
 
-/// The first host of a cluster whose load balancers are not as they should be, with the reason.
+/// Returns the first host of a cluster whose registration in the AWS load balancers is wrong or can't be managed, with the reason.
 pub fn failure(state: &State, cluster: &Name) -> Option<(Name, String)> {
     let has_only_target_groups = !state.own_service_of(cluster).target_groups.is_empty()
         && state.service_of(cluster).balancers.is_empty();
@@ -145,7 +145,8 @@ pub(crate) fn must_leave_first(state: &State, cluster: &Name, node: &Name) -> bo
         && has_substitute(state, cluster, node)
 }
 
-/// Whether a new instance has failed to catch up so often, without being changed, that it serves until the next try.
+/// Returns whether a new instance serves until its next attempt to catch up. It does so once enough attempts have failed without changing
+/// it.
 pub(crate) fn serves_between_tries(state: &State, node: &Name) -> bool {
     has_failed_unchanged(state, node, TRIES_MAX)
 }
@@ -159,7 +160,8 @@ fn has_failed_unchanged(state: &State, node: &Name, tries: u32) -> bool {
     failed_installs(state, node) >= Some(tries) && state.releases_on(node).is_empty()
 }
 
-/// How often an instance has failed to catch up. `None` unless it lacks a release, has target groups, and was launched by others.
+/// Returns how often an instance has failed to catch up. Returns `None` unless the instance lacks a release, has target groups, and was
+/// not launched by this control plane.
 fn failed_installs(state: &State, node: &Name) -> Option<u32> {
     let backlog = state.balancing.host(node).backlog.as_ref()?;
     if state.machine(node).is_none() && has_target_groups(state, node) {
@@ -182,7 +184,8 @@ pub(crate) fn is_rejected(state: &State, node: &Name) -> bool {
     )
 }
 
-/// Whether AWS would keep requests from a host even after a drain. A drain ends with the registration of a machine.
+/// Returns whether AWS would still send no requests to a host after it was drained. If rscaler launched the host's machine, the end of a
+/// drain registers the machine again.
 pub(crate) fn stays_withheld(state: &State, node: &Name) -> bool {
     matches!(state.attachment(node), Attachment::Withheld(why) if why.is_none() || machine_of(state, node).is_none())
 }
@@ -288,7 +291,8 @@ pub(super) fn wants<'a>(state: &State, cluster: &Name, nodes: Vec<&'a Name>) -> 
     wants
 }
 
-/// The original control plane may still manage a disowned machine, so this one acts only for its own cordons and drains.
+/// Returns whether a host's registration is left to the original control plane, which may still manage a disowned machine. This control
+/// plane changes it only for its own cordons and drains.
 fn is_left_to_original(state: &State, node: &Name, want: Want) -> bool {
     matches!(want, Want::Serving | Want::Unhealthy)
         && state.disowned_machine(node).is_some()
@@ -337,14 +341,15 @@ fn next_to_catch_up<'a>(state: &State, wants: &BTreeMap<&'a Name, Want>) -> Opti
 }
 
 fn want_of_absent(state: &State, node: &Name, absences: &[Absence<'_>]) -> Want {
-    // Its cluster has lost the target group, and the host only waits to be brought back.
+    // The host's cluster no longer has the target group, so the host only waits to be brought back.
     if !state.may_drain(node) {
         return Want::Unchanged;
     }
     if state.cordon(node).is_some() {
         return Want::Cordoned;
     }
-    // A load balancer goes on checking a target that it has rejected, and finds a new one healthy itself.
+    // These absences need no deregistration: a load balancer keeps checking a target that it has rejected, and checks the health of a new
+    // target itself.
     if absences.iter().all(|absence| matches!(absence, Absence::Failed | Absence::Untried)) {
         let is_returning = state.machine(node).is_some() && *state.attachment(node) != Attachment::Attached;
         return if is_returning { Want::Serving } else { Want::Unchanged };

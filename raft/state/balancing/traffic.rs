@@ -1,4 +1,5 @@
-//! Whether the balancers send requests to a host that a job has put back. `verify` asks this; `apply` never does.
+//! Finds out whether the balancers send requests to a host that a job has put back into service. The `verify` action uses this; `apply`
+//! never does.
 
 use rscaler_command::Attachment;
 use rscaler_model::Name;
@@ -11,13 +12,13 @@ use crate::release_source::is_rollback;
 /// How far a host has returned to its balancers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Traffic {
-    /// It is not ready for requests, or no balancer has been updated.
+    /// The host is not ready for requests, or no balancer has been updated yet.
     Pending(NotBack),
-    /// It may get requests already, but not yet its full share.
+    /// The host may get requests already, but not yet its full share.
     Partial(NotBack),
     /// There is nothing more to wait for.
     Full,
-    /// A cordon or another order keeps it out, so it will get no requests.
+    /// The host will get no requests for a reason other than its health, such as a cordon.
     Withheld,
 }
 
@@ -33,7 +34,7 @@ pub fn of(state: &State, host: &Name) -> Traffic {
     let Some(turn) = state.balancing.host(host).turn else { return Traffic::Full };
     let why = match absences.first() {
         Some(Absence::Unproven | Absence::Untried) => return Traffic::Pending(NotBack::NoHealthyReading),
-        // It was unhealthy before its turn, and the job has not cured it.
+        // The host was unhealthy before its batch, and the job has not fixed it, so the job does not wait for it.
         Some(_) if !turn.must_return => return Traffic::Full,
         Some(_) => NotBack::NoHealthyReading,
         // A rollback does not wait for a balancer that is down.

@@ -46,7 +46,7 @@ pub(crate) fn of_rows(state: &State, host: &Name, row: &Host, machine: Option<&A
     Verdict::Healthy
 }
 
-/// The verdict, if it keeps the host out of service.
+/// Returns the host's verdict if that verdict keeps the host out of service.
 fn out_of_service(row: &Host, machine: Option<&Arc<Machine>>) -> Option<Verdict> {
     let of_check = row.health_gate.map(|(health_gate, _)| match health_gate {
         HealthGate::New => Verdict::Untried,
@@ -99,7 +99,7 @@ pub(crate) fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name
 fn is_member(state: &State, host: &Name) -> bool {
     absences(state, host).into_iter().all(|absence| match absence {
         Absence::Cordoned(_) | Absence::SettingUp => false,
-        // A run may hold a host for a later step that removes it.
+        // The host stays a member if a run has only reserved it, and the step that removes it has not run.
         Absence::Leaving => state
             .machine(host)
             .and_then(|machine| machine.run)
@@ -134,7 +134,7 @@ pub(crate) fn is_out_by_order(state: &State, host: &Name) -> bool {
     row.backlog.is_some() || row.stranding.is_some() || state.cordon(host).is_some()
 }
 
-/// Whether a host counts towards the desired number.
+/// Returns whether a host counts towards the desired size of its cluster.
 pub(crate) fn is_capacity(state: &State, host: &Name) -> bool {
     is_expected_to_serve(state.balancing.host(host), state.machine(host)) && !is_out_by_order(state, host)
 }
@@ -155,7 +155,7 @@ pub(crate) fn is_proven(state: &State, cluster: &Name, host: &Name) -> bool {
         && (state.application(host).is_proven || !state.checks_health(cluster))
 }
 
-/// The hosts that are compared with the policy's `min` if a person removes `host`. Removing a broken host costs no capacity.
+/// Returns the cluster size that is compared with the policy's `min` if a person removes `host`. Removing a broken host costs no capacity.
 pub(crate) fn size_before_removal(state: &State, cluster: &Name, host: &Name) -> u32 {
     let is_uncounted = !of(state, host).may_serve() && !is_capacity(state, host);
     state.size_of(cluster).serving + u32::from(is_uncounted)

@@ -16,7 +16,7 @@ crate::versioned_rules! {
     fn has_fault(state: &State, host: &Name) -> bool = verdict::has_fault;
     // Whether a host's attachment is what AWS reports, and not only the result of a call.
     fn reads_targets(state: &State) -> bool = |_| true;
-    // The planner begins the runs.
+    // This does nothing at the current feature level, because the planner begins the runs that send member lists.
     fn send_members(state: &mut State, cluster: &Name) = |_, _| {};
     fn balancers_edited(state: &mut State, cluster: &Name) = balancers::entries_edited;
 }

@@ -43,8 +43,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Resets a cluster's report if the cluster now follows another source, and deletes the report if it follows none. A reset keeps
-    /// only the label keys and SSH profile that the hosts got from the old source, and which hosts were launched.
+    /// Resets a cluster's report if the cluster now follows another source, and deletes the report if it follows none. A reset keeps only
+    /// the label keys and SSH profile that the hosts got from the old source, and the list of launched hosts.
     pub(crate) fn follow_changed(
         &mut self,
         cluster: &Name,

@@ -1,4 +1,4 @@
-//! The table of clusters that follow something. Only this folder can change it.
+//! The table of reports on clusters that follow a tag or an inventory. Only this folder can change it.
 
 use rscaler_model::{FollowReport, Name};
 

@@ -53,7 +53,8 @@ impl State {
         }
     }
 
-    /// The events of the request that has caused the event `id` by changing objects. Some may be deleted by now.
+    /// Returns the ids of all events of the request that changed objects and caused the event `id`. Some of these events may have been
+    /// deleted since.
     pub fn batch_of(&self, id: EventId) -> RangeInclusive<EventId> {
         let next = self.history.batches.range(id..).next();
         next.map(|(last, first)| **first..=*last).filter(|batch| batch.contains(&id)).unwrap_or(id..=id)
@@ -171,7 +172,7 @@ impl State {
         self.history.events.get(&id)
     }
 
-    /// The end of the audit trail.
+    /// Returns the last link in the chain of the audit trail.
     pub fn last_link(&self) -> Link {
         self.globals.last_link
     }

@@ -10,12 +10,13 @@ pub(crate) type Tasks = BTreeSet<(RunId, TaskId)>;
 
 #[derive(Default)]
 pub(crate) struct HostIndex {
-    /// Under `None` are the tasks that act on all hosts of their step, such as playbooks. Each owner has its own list, so that a
-    /// busy one does not hide the others.
+    /// The tasks by host and owner. The key `None` holds the tasks that act on all hosts of their step, such as playbooks. Each owner has
+    /// its own list, so that a busy owner does not hide the others.
     tasks: BTreeMap<Option<Name>, BTreeMap<RunOwner, Tasks>>,
     /// The events of hosts, and the edits of clusters and triggers.
     events: BTreeSet<(Kind, Name, EventId)>,
-    /// The edits of all maintenance windows. Only an event's details tell their hosts, and those may be deleted before it.
+    /// The events that edit maintenance windows. They are not indexed by host, because only an event's details name the hosts, and the
+    /// details may be deleted before the event.
     window_edits: BTreeSet<EventId>,
 }
 
@@ -34,18 +35,18 @@ impl HostIndex {
         self.window_edits.remove(&event.id);
     }
 
-    /// Newest first.
+    /// Returns the events that edit maintenance windows, newest first.
     pub(crate) fn window_edits(&self) -> impl Iterator<Item = EventId> {
         self.window_edits.iter().rev().copied()
     }
 
-    /// Newest first.
+    /// Returns the events of one object, newest first.
     pub(crate) fn events_of(&self, kind: Kind, name: &Name) -> impl Iterator<Item = EventId> + use<'_> {
         let keys = (kind, name.clone(), EventId(0))..=(kind, name.clone(), EventId(u64::MAX));
         self.events.range(keys).rev().map(|(.., id)| *id)
     }
 
-    /// One list for each owner.
+    /// Returns the tasks on a host, as one list for each owner.
     pub(crate) fn tasks_of(&self, host: Option<&Name>) -> impl Iterator<Item = &Tasks> + use<'_> {
         self.tasks.get(&host.cloned()).into_iter().flat_map(BTreeMap::values)
     }
@@ -65,7 +66,7 @@ impl State {
         self.history.by_host.tasks.entry(host).or_default().entry(owner).or_default().insert((run, task));
     }
 
-    /// Call this while the task and its run still exist.
+    /// Removes a task from the index. Call this while the task and its run still exist.
     pub(super) fn remove_from_host_history(&mut self, task: TaskId) {
         let Some((host, owner, run)) = self.place_in_host_history(task) else { return };
         let Some(owners) = self.history.by_host.tasks.get_mut(&host) else { return };
@@ -79,7 +80,7 @@ impl State {
         }
     }
 
-    /// `None` for a task that acts on no host, such as a message.
+    /// Returns the key of a task in the index. Returns `None` for a task that acts on no host, such as a message.
     fn place_in_host_history(&self, id: TaskId) -> Option<(Option<Name>, RunOwner, RunId)> {
         let task = self.task(id)?;
         let run = self.run(task.run)?;

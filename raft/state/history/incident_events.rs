@@ -18,7 +18,8 @@ enum Transition {
 
 #[derive(Default)]
 pub(super) struct IncidentEvents {
-    /// The stored events that report a transition, by incident. An incident ends some entries after its recovery.
+    /// The stored events that report a transition, by incident. They are remembered because an incident ends a few log entries after its
+    /// recovery.
     recorded: BTreeMap<(u64, EventId), Transition>,
     /// The incidents that the current entry has opened (`None`) or ended. Empty between entries.
     changed: Vec<(u64, Option<IncidentEnd>)>,
@@ -63,7 +64,8 @@ impl State {
         self.history.incident_events.changed.push((id, Some(how)));
     }
 
-    /// Call this at the end of an entry, after [`State::link_incidents`]. `last_earlier` is the last event of earlier entries.
+    /// Records events for the incidents that this log entry has opened or ended. Call it at the end of the entry, after
+    /// [`State::link_incidents`]. `last_earlier` is the last event of earlier entries.
     pub(crate) fn record_incident_events(&mut self, last_earlier: EventId) {
         for (id, end) in std::mem::take(&mut self.history.incident_events.changed) {
             if let Some(fact) = missing_fact(self, id, end, last_earlier) {

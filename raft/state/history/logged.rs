@@ -1,4 +1,4 @@
-//! How far leaders have written the events to the logs of their processes. The next leader continues from there.
+//! Stores up to which event the leaders have written events to their process logs. The next leader continues from there.
 
 use rscaler_command::{Outcome, Reply};
 use rscaler_model::EventId;
@@ -12,7 +12,7 @@ pub fn last_logged_event(state: &State) -> Option<EventId> {
 
 impl State {
     pub(crate) fn note_events_logged(&mut self, last: EventId) -> Outcome {
-        // A former leader's report can arrive after that of its successor.
+        // Keep the greater id, because a former leader's report can arrive after that of its successor.
         self.globals.last_logged_event = self.globals.last_logged_event.max(Some(last));
         self.globals_changed.set();
         Ok(Reply::Done)

@@ -1,5 +1,5 @@
-//! What people may want to look up later: finished runs, their output, and events. Each has a budget ([`crate::limits`]).
-//! Once it is used up, the owner who has the most loses its oldest item. The sums are updated with each change, so that
+//! Keeps finished runs, their output, and events, so that people can look them up later. Each of these has a budget ([`crate::limits`]).
+//! Once a budget is used up, the oldest item of the owner with the most data is deleted. The sums are updated with each change, so that
 //! checking a budget costs nothing.
 
 pub(super) mod events;
@@ -37,17 +37,17 @@ use rscaler_model::{
 const FINISHED_RUNS_MAX: usize = 10_000;
 /// How many tasks of finished runs are kept. The last run is kept even if it has more.
 const FINISHED_TASKS_MAX: usize = if cfg!(test) { 10_000 } else { 100_000 };
-/// The most tasks and pieces of output that one entry deletes. The next entry continues.
+/// One log entry deletes at most this many tasks and chunks of output. The next entry continues.
 const FORGOTTEN_MAX: usize = if cfg!(test) { 500 } else { 6_000 };
-/// The most events that are kept besides the audit trail.
+/// At most this many events are kept outside the audit trail.
 const EVENTS_MAX: usize = if cfg!(test) { 2_000 } else { Event::KEPT_MAX };
 /// The part of [`limits::RUNS_BYTES`] that finished runs can always have, however much the unfinished ones take.
 const FINISHED_BYTES_MIN: u64 = limits::RUNS_BYTES / 4;
 /// The approximate size of the row of a run, a task or an event, without its texts.
 const ROW_BYTES: u64 = 640;
-/// The most that an unfinished task takes, with the reasons why it failed before.
+/// An unfinished task takes at most this many bytes, including the reasons of its earlier failures.
 const OPEN_TASK_BYTES: u64 = 1024;
-/// How much a piece of output takes in addition to its bytes.
+/// A chunk of output takes this many bytes in addition to its content.
 const CHUNK_BYTES: u64 = 128;
 
 /// Everything that may be deleted, by owner. Derived from the tables.
@@ -62,7 +62,7 @@ pub(super) struct Retention {
     /// The events outside of the audit trail.
     events: FairRetention<EventSource, EventId>,
     audit: FairRetention<EventSource, EventId>,
-    /// The details of the events of `audit`. An owner loses the large ones first.
+    /// The details of the events in `audit`. An owner's large details are deleted first.
     audit_details: FairRetention<EventSource, (DetailsSize, EventId)>,
     /// The events of `audit`, oldest first.
     audit_by_age: BTreeSet<EventId>,
@@ -106,7 +106,7 @@ fn step_bytes(step: &RunStep) -> u64 {
 /// How much of a budget is used.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Usage {
-    /// What the budget is for, in a word that can be a label.
+    /// One word that names the budget. It can be used as the value of a label.
     pub what: &'static str,
     /// How many items there are.
     pub count: usize,
@@ -117,11 +117,11 @@ pub struct Usage {
 }
 
 impl State {
-    /// Deletes what is beyond its budget. Called at the end of every command.
+    /// Deletes the history that exceeds its budget. It is called at the end of every command.
     pub(super) fn trim_history(&mut self) {
         self.trim_config();
         self.trim_runs();
-        // The control plane adds notes of its own to the output. This counts them.
+        // Measure the output again, because the control plane adds its own notes to it.
         self.tasks.settle_outputs();
         while let Some(id) = self.event_to_forget() {
             self.forget_event(id);
@@ -174,7 +174,7 @@ impl State {
         self.release_event(&event);
     }
 
-    /// The reverse of [`State::keep_event`].
+    /// Removes an event from the indexes and budgets to which [`State::keep_event`] has added it.
     fn release_event(&mut self, event: &Event) {
         self.history.incident_events.remove(event);
         self.history.by_host.remove_event(event);
@@ -328,7 +328,7 @@ impl State {
         let bytes = self.runs.settle() + self.tasks.settle_tasks();
         let runs = self.history.retention.runs.len();
         let tasks = self.tasks.by_id().len() - self.tasks.open().len();
-        // Unfinished runs take no more than this. The rest belongs to finished ones.
+        // `open` is an upper bound for the size of unfinished runs. All other bytes belong to finished runs.
         let open = self.tasks.open().len() as u64 * OPEN_TASK_BYTES + limits::OPEN_PLANS_BYTES;
         let ended = self.history.retention.runs.bytes().max(bytes.saturating_sub(open));
         let is_too_much = bytes > limits::RUNS_BYTES && ended > FINISHED_BYTES_MIN;

@@ -7,8 +7,8 @@ use rscaler_model::{
     Evidence, Fact, FactCause, FactDetail, FactType, Kind, Name, PeerId, RunId, TaskId, Timestamp, facts,
 };
 
-/// A caller sets the fields that the [message](facts::released::FORMS) of its type names. The fields that follow from these,
-/// such as the cluster of a host, are [added](super::subjects) when the event is stored.
+/// The fact of an event that is not stored yet. The caller sets the fields that the [message](facts::released::FORMS) of its type names.
+/// The fields that follow from these, such as the cluster of a host, are [added](super::subjects) when the event is stored.
 #[must_use]
 pub(crate) struct NewFact {
     pub(super) fact: Fact,
@@ -97,7 +97,7 @@ impl NewFact {
         self
     }
 
-    /// `index` counts from 0.
+    /// Adds the run and the step that the event is about. `index` counts from 0.
     pub(crate) fn step(self, run: RunId, index: u32) -> NewFact {
         self.run(run).with(FactDetail::Step(u64::from(index) + 1))
     }

@@ -15,7 +15,8 @@ use rscaler_model::{
 use super::subjects;
 use crate::State;
 
-/// An incident has the time of a sample or an evaluation, which may be ahead of the replicated clock of its first event.
+/// An incident's time may be this far ahead of the replicated clock of its first event, because it is the time of a sample or an
+/// evaluation.
 const CLOCK_LEAD_MAX: Duration = Duration::from_secs(60);
 
 /// Adds facts to events that were stored without one. Use one instance per request: it indexes the incidents when the first old event needs
@@ -26,7 +27,7 @@ pub struct OldEvents {
 }
 
 impl OldEvents {
-    /// The event with a fact. The caller must still redact it for a viewer.
+    /// Returns the event, with a fact added if it has none. The caller must still redact it for a viewer.
     pub fn complete<'a>(&self, state: &State, event: &'a Event) -> Cow<'a, Event> {
         if event.fact.is_some() {
             return Cow::Borrowed(event);
@@ -56,7 +57,7 @@ fn revised_spec(event: &Event) -> Option<&Spec> {
     after.as_ref().or(before.as_ref()).map(|object| &object.spec)
 }
 
-/// The cluster at the time of the event. The host may have moved since, or a later host may have its name.
+/// Returns the cluster of a host at the time of the event. The host may have moved since, or a later host may have its name.
 fn cluster_of_host<'a>(state: &'a State, host: &Name, event: &'a Event) -> Option<&'a Name> {
     if let Some(Spec::Node(node)) = revised_spec(event) {
         return Some(&node.cluster);
@@ -108,7 +109,7 @@ struct Period {
 
 #[derive(Default)]
 struct IncidentIndex {
-    /// By trigger and host, oldest first.
+    /// The periods of incidents by trigger and host, oldest first.
     by_host: BTreeMap<(Name, Option<Name>), Vec<Period>>,
     by_run: BTreeMap<RunId, BTreeSet<u64>>,
     /// The incidents of a trigger that recovered or were acknowledged at one time.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// went.
 pub(crate) struct FairRetention<Owner, Id> {
     owners: BTreeMap<Owner, Own<Id>>,
-    /// Owners by how much they have. The last one loses its oldest item next.
+    /// The owners, sorted by how much data they have. The oldest item of the last owner is deleted next.
     order: BTreeSet<(u64, Reverse<Id>, Owner)>,
     count: usize,
     bytes: u64,

@@ -47,7 +47,7 @@ fn run_of<'a>(state: &'a State, kind: &EventKind) -> Option<&'a Run> {
     }
 }
 
-/// The target of a run's steps, if all have the same.
+/// Returns the target of a run's steps, if all steps have the same target.
 fn only_target(run: &Run) -> Option<&Target> {
     let first = &run.steps.first()?.target;
     run.steps.iter().all(|step| step.target == *first).then_some(first)
@@ -84,14 +84,14 @@ fn incident_of(state: &State, kind: &EventKind, fact: &Fact) -> Option<u64> {
     if at_place.is_some() || fact.host.is_some() || matches!(kind, EventKind::TriggerFired { .. }) {
         return at_place;
     }
-    // A trigger that recovers as a whole names no host. Its incident is known only if it has no other.
+    // A trigger that recovers as a whole names no host. So the incident is known only if the trigger has exactly one.
     let mut current = state.current_incidents_of(trigger);
     let (first, _) = current.next()?;
     current.next().is_none().then_some(first)
 }
 
 impl State {
-    /// Adds their incidents to the events after `last_earlier`. Called at the end of each entry, because an entry records a
+    /// Links each event after `last_earlier` to its incident. This is called at the end of each log entry, because an entry records a
     /// firing and its run before it opens their incident.
     pub(crate) fn link_incidents(&mut self, last_earlier: EventId) {
         let events: Vec<Arc<Event>> = self.events_after(last_earlier).cloned().collect();

@@ -14,7 +14,7 @@ use rscaler_model::{AlarmReport, Alert, Held, Kind, Name, RunId, Subject, TaskId
 use crate::triggers::window_names::hold_named;
 pub use crate::triggers::window_names::window_name;
 
-/// For each of these alerts of a trigger, what holds back its messages.
+/// Returns, for each of these alerts of a trigger, the hold that keeps its messages from being sent.
 pub fn of_messages<'a>(
     state: &State,
     trigger: &Name,
@@ -29,7 +29,8 @@ pub fn of_messages<'a>(
         .collect()
 }
 
-/// What holds back an alarm or, if it is raised, its steps. `None` during a cooldown.
+/// Returns the hold that keeps an alarm from firing or, if the alarm is raised, keeps its steps from running. Returns `None` during a
+/// cooldown.
 pub fn of_alarm(state: &State, trigger: &Name, alarm: &AlarmReport) -> Option<HoldReport> {
     let Some(Held::Maintenance(name)) = &alarm.alarm.held else { return None };
     let subjects = active_subjects(state, trigger)

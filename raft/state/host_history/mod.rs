@@ -1,6 +1,6 @@
-//! What was done on a host, from the runs and events that are still kept. The API adds reboots, and folds repeats.
+//! Finds what was done on a host, using the runs and events that are still kept. The API adds reboots, and merges repeated runs.
 //!
-//! `apply` calls [`runs_before`], so a change of what it returns is a change of a rule.
+//! `apply` calls [`runs_before`], so changing what that function returns changes a rule of the state machine.
 
 #[cfg(test)]
 mod host_history_test;
@@ -25,20 +25,19 @@ use crate::task_facts::{checkpoint, failed_hosts};
 /// An incident keeps at most this many earlier runs, chosen from the last few of each person, schedule or trigger.
 const KEPT_RUNS: usize = 10;
 const KEPT_RUNS_OF_OWNER: usize = 5;
-/// The most steps that a title names, and the most values of a job or an action.
+/// A title names at most `STEPS_NAMED` steps, and at most `VALUES_NAMED` values of a job or an action.
 const STEPS_NAMED: usize = 3;
 const VALUES_NAMED: usize = 4;
 const VALUE_CHARS_MAX: usize = 24;
 
 /// A run that has reached a host, or the hosts of a cluster.
 pub struct ReachedRun<'a> {
-    /// The whole run.
     pub run: &'a Run,
-    /// When it got there.
+    /// When the run reached the host or the cluster.
     pub at: Timestamp,
-    /// `None` for a cluster.
+    /// The host that the run has reached. It is `None` if this describes a whole cluster.
     host: Option<&'a Name>,
-    /// The tasks that have begun there, oldest first. Never empty.
+    /// The run's tasks that have begun on the host or in the cluster, oldest first. There is at least one.
     tasks: Vec<&'a Task>,
 }
 
@@ -66,7 +65,7 @@ fn acts_on_hosts(state: &State, step: &RunStep) -> bool {
     state.plan(&step.plan).is_some_and(|plan| plan.kind.content().needs_node())
 }
 
-/// The releases to a cluster, from the start of their first task, wherever that was.
+/// Returns the releases to a cluster. Each counts from the start of its first task, on whichever host that task ran.
 pub fn releases_to<'a>(state: &'a State, cluster: &Name, since: Timestamp) -> Vec<ReachedRun<'a>> {
     let mut found = Vec::new();
     for run in state.runs_before(None) {
@@ -112,7 +111,7 @@ pub fn has_not_started_on(state: &State, run: &Run, host: &Name) -> bool {
     ReachedRun::new(run, Some(host), begun.collect()).is_some_and(|reached| reached.has_not_started(state))
 }
 
-/// The runs that a new incident keeps, without repeats and without those that could not start.
+/// Returns the earlier runs that a new incident records. Repeated runs and runs that could not start are left out.
 pub(crate) fn runs_before(state: &State, incident: &Incident) -> Vec<HostRun> {
     let Some(host) = &incident.alert.node else { return Vec::new() };
     let mut kept: Vec<HostRun> = Vec::new();
@@ -177,7 +176,8 @@ fn start_of(task: &Task) -> Option<Timestamp> {
     if task.state == TaskState::Cancelled { started } else { started.or(task.finished) }
 }
 
-/// Whether a task for all hosts of its step has acted on this one. No list of them is stored, so the target decides.
+/// Returns whether a task that acts on all hosts of its step has acted on this host. The task stores no list of hosts, so the step's
+/// target decides.
 fn was_target(state: &State, run: &Run, task: &Task, host: &Name, stay: Option<&Stay<'_>>) -> bool {
     let Some(step) = run.steps.get(task.step as usize) else { return false };
     if run.rollout.is_some() && step.part != StepPart::Once {
@@ -238,9 +238,9 @@ impl<'a> ReachedRun<'a> {
         ReachedRun::new(run, None, tasks.collect())
     }
 
-    /// The same for runs that did the same there. Titles are too short to tell.
+    /// Returns a hash that is equal for runs that did the same work on the host. Titles are too short for this comparison.
     ///
-    /// Evidence is left out, because it changes nothing. So are secrets, because the end of a run erases them.
+    /// Evidence steps are left out, because they change nothing. Secrets are left out, because the end of a run erases them.
     pub fn fingerprint(&self) -> [u8; 32] {
         let steps = self.steps().filter(|step| !step.is_evidence);
         let steps = Vec::from_iter(steps.map(|step| (step.plan, texts_of(&step.with))));
@@ -248,14 +248,14 @@ impl<'a> ReachedRun<'a> {
         rscaler_codec::fingerprint(&(steps, job))
     }
 
-    /// Returns each step that has begun there, once.
+    /// Returns each step that has begun on the host or in the cluster, once.
     fn steps(&self) -> impl Iterator<Item = &'a RunStep> + use<'a> {
         let run = self.run;
         let indexes = BTreeSet::from_iter(self.tasks.iter().map(|task| task.step as usize));
         indexes.into_iter().filter_map(move |index| run.steps.get(index))
     }
 
-    /// Returns the first task that began there. A user who may see this task may also know of the run.
+    /// Returns the first task that began on the host or in the cluster. A user who may see this task may also know of the run.
     pub fn first_task(&self) -> TaskId {
         self.tasks[0].id
     }
@@ -265,7 +265,7 @@ impl<'a> ReachedRun<'a> {
         self.host.is_some_and(|host| self.tasks.iter().all(|task| has_failed_to_start(state, task, host)))
     }
 
-    /// Describes what the run did there, and who started it.
+    /// Describes what the run did on the host or in the cluster, and who started it.
     pub fn describe(&self, state: &State) -> HostRun {
         let state_here = self.host.map_or(self.run.state, |host| self.state_on(state, host));
         let job = self.run.job.as_deref();
@@ -294,7 +294,8 @@ impl<'a> ReachedRun<'a> {
         let mut is_cancelled = turn.is_some_and(|turn| turn.state == HostState::Unfinished);
         for task in &self.tasks {
             let is_evidence = self.run.steps.get(task.step as usize).is_some_and(|step| step.is_evidence);
-            // The rollout knows which of its playbooks were for this host.
+            // Skip evidence. In a rollout, also skip tasks for all hosts, because the rollout records which of its playbooks were for this
+            // host.
             if is_evidence || task.node.is_none() && turn.is_some() {
                 continue;
             }
@@ -312,7 +313,7 @@ impl<'a> ReachedRun<'a> {
         }
     }
 
-    /// Evidence and the parts of other steps are named only if nothing else has run.
+    /// Joins the titles of the steps. Evidence steps and steps that are parts of other steps are named only if nothing else has run.
     fn titles_of_steps(&self, state: &State) -> String {
         let mut steps: Vec<&RunStep> = self.steps().collect();
         let is_main = |step: &&RunStep| !step.is_evidence && !step.is_inner;
@@ -343,7 +344,8 @@ fn has_failed_to_start(state: &State, task: &Task, host: &Name) -> bool {
         // An earlier attempt may have reached the host.
         return failed.nodes.contains(host) && task.history.iter().all(Attempt::ran_nothing);
     }
-    // A refused login or host key has no type of its own. A script that was ended for too much output has no exit code either.
+    // Check this explicitly, because the failure does not show that nothing ran. A refused login or host key has no failure type of its
+    // own, and a script that was ended for too much output has no exit code either.
     let has_run_nothing = state.has_run_nothing(task) || is_unrequested_reboot(state, task);
     task.node.is_some() && task.output.next == 0 && has_run_nothing
 }
@@ -355,7 +357,7 @@ fn is_unrequested_reboot(state: &State, task: &Task) -> bool {
     is_reboot && checkpoint(state, task).is_none()
 }
 
-/// Such as `service stop nginx`.
+/// Returns the title of a step, such as `service stop nginx`.
 fn title_of_step(state: &State, step: &RunStep) -> Option<String> {
     let mut words = vec![step_title(step.action.as_ref(), state.plan(&step.plan)?)];
     if step.action.is_some() && !step.is_evidence {
@@ -387,7 +389,7 @@ pub(super) fn named_values(with: &Arguments) -> Vec<String> {
     words
 }
 
-/// Cuts the middle, because the name of an image or an archive ends with its version.
+/// Shortens a long value by cutting out its middle, because the name of an image or an archive ends with its version.
 fn short_value(text: &str) -> String {
     if text.chars().nth(VALUE_CHARS_MAX).is_none() {
         return short_line(text, VALUE_CHARS_MAX);
@@ -397,7 +399,7 @@ fn short_value(text: &str) -> String {
     short_line(text, half) + short_line(end, half).as_str()
 }
 
-/// Such as `ship 1.4.2`.
+/// Returns the title of a job's run, such as `ship 1.4.2`.
 fn title_of_job(job: &JobRun) -> String {
     let mut words = vec![job.name.to_string()];
     words.extend(named_values(&job.with));

@@ -1,7 +1,7 @@
-//! In which cluster a host was at an earlier time.
+//! Finds the cluster that a host was in at an earlier time.
 //!
-//! A former node tells that only while it has series, and the edit that removed or moved a host only while it is kept. So both
-//! are read.
+//! This reads both the former nodes and the events that removed or moved the host, because either may be gone: a former node is kept only
+//! while it has series, and events are deleted from the history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use crate::State;
 
 static NO_LABELS: BTreeMap<String, String> = BTreeMap::new();
 
-/// The time of a host in one cluster.
+/// A period during which a host was in one cluster.
 pub struct Stay<'a> {
     /// The cluster that the host was in. It may have been deleted since.
     pub cluster: &'a Name,
@@ -27,7 +27,7 @@ pub struct Stay<'a> {
 pub struct Stays<'a>(Vec<Stay<'a>>);
 
 impl<'a> Stays<'a> {
-    /// Reads all events of the host.
+    /// Finds the stays of a host. This reads all events of the host.
     pub fn of(state: &'a State, host: &Name) -> Stays<'a> {
         let mut stays = Vec::from_iter(present_stay(state, host));
         stays.extend(state.former_nodes_named(host).map(|former| Stay {

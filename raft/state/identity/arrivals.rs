@@ -13,7 +13,7 @@ pub(super) fn may_have_new_host(state: &State, deleted: &Departure, changes: &Ho
     !changes.arrived.is_empty() || !deleted.keys.is_empty() || has_orders(state, &deleted.name)
 }
 
-/// Treats the new host of a departure as that machine until its host key confirms or disproves this.
+/// Treats the new host of a departure as the departed machine, until its SSH key confirms or disproves this.
 pub(super) fn await_proof(
     state: &mut State,
     changes: &HostChanges,
@@ -30,7 +30,7 @@ pub(super) fn await_proof(
         inheritance::continue_service(state, new_host, &departure.stay, service);
     }
     if departure.is_reset_by(new_host) {
-        // Only an undo makes a deleted host its own new host, and the undo has restored it whole.
+        // A deleted host is its own new host only after an undo. The undo has restored all its state, so the departure is not needed.
         state.identity.remove(number);
     } else if departure.keys.is_empty() {
         state.identity.remove(number);
@@ -53,14 +53,15 @@ pub(super) fn pass_to_copy(state: &mut State, index: u64, number: u64, departure
     if is_successor {
         departure.give_orders(state, index, copy);
     }
-    // Even a host that is no new host needs the key check, because the former machine's keys are recorded for its address.
+    // `copy` needs the key check even if it does not inherit the departure, because the former machine's keys are recorded for its
+    // address.
     if !departure.keys.is_empty() && !is_other_successor {
         await_key(state, copy, is_successor.then_some(number));
     }
 }
 
-/// Whether a host that is nobody's new host needs a key check all the same: it may be a machine with a new name and a new address, or
-/// the keys of a former machine may still be recorded for its address.
+/// Returns whether a host needs a key check although it is not the new host of any departure. It may be a machine with a new name and a
+/// new address, or the keys of a former machine may still be recorded for its address.
 pub(super) fn may_be_former_machine(state: &State, _: &HostChanges, host: &ArrivedHost) -> bool {
     let has_ssh = state.node(&host.name).is_some_and(|node| node.ssh_profile.is_some());
     if !has_ssh || awaits_key(state, &host.name) {

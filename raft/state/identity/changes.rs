@@ -20,14 +20,14 @@ use crate::{Preview, State};
 #[derive(Default)]
 pub(crate) struct HostChanges {
     pub(super) is_by_person: bool,
-    /// By the numbers of their departures.
+    /// The hosts that have left their machines, by the numbers of their departures.
     pub(super) departed: BTreeMap<u64, DepartedHost>,
     pub(super) arrived: Vec<ArrivedHost>,
 }
 
 pub(super) struct DepartedHost {
     object: Arc<Object>,
-    /// `None` if a job was working on the host.
+    /// The host's service state. It is `None` if a job was working on the host.
     pub(super) service: Option<Host>,
     /// The keys that its SSH profile pinned before the request.
     pub(super) pinned_keys: Option<Vec<String>>,
@@ -97,7 +97,8 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
         }
         let number = state.identity.add(Departure { mutes, ..departure });
         let mut departed = DepartedHost { object: Arc::clone(object), service: None, pinned_keys: None };
-        // Only a new host from the same request needs these, so a mere deletion does not read them.
+        // Read the service state and the pinned keys only if a host also arrives, because only a new host from the same request needs
+        // them.
         if !changes.arrived.is_empty() {
             departed.service = inheritance::settled_service(state, name);
             departed.pinned_keys = pinned_keys(state, name).cloned();
@@ -170,7 +171,7 @@ impl HostChanges {
             return;
         }
         let new_hosts = self.find_new_hosts(state);
-        // All hosts lose their facts before any gets new ones, because two hosts may swap.
+        // Take the state from all hosts before giving it to any, because two hosts may swap their machines.
         let mut unwatched = BTreeSet::new();
         for (number, host) in &self.departed {
             let Some(departure) = state.identity.departures.get(number).cloned() else { continue };
@@ -210,7 +211,7 @@ impl HostChanges {
         super::expire(state);
     }
 
-    /// The new hosts by the numbers of their departures.
+    /// Finds the new host of each departure, and returns them by the departure's number.
     fn find_new_hosts(&self, state: &State) -> BTreeMap<u64, &ArrivedHost> {
         let mut new_hosts = BTreeMap::new();
         let mut unmatched: Vec<(&ArrivedHost, HostPath)> =
@@ -265,8 +266,8 @@ impl HostChanges {
         host.is_created && !departure.is_reset_by(&host.name) && is_allowed
     }
 
-    /// Requests a key check for each arrived host that is no new host but may be a former machine. If a machine has both a new name and a new
-    /// address, only its key identifies it.
+    /// Requests a key check for each arrived host that inherits no departure but may be a former machine. If a machine has both a new name
+    /// and a new address, only its key identifies it.
     fn await_keys_of_others(&self, state: &mut State, new_hosts: &BTreeMap<u64, &ArrivedHost>) {
         let matched: BTreeSet<&Name> = new_hosts.values().map(|new_host| &new_host.name).collect();
         for host in self.arrived.iter().filter(|host| !matched.contains(&host.name)) {

@@ -46,9 +46,9 @@ use crate::scaling::dependent_rows::Stay;
 
 /// How long the installation of a release waits for the key of a host that may have the release already.
 const KEY_WAIT: Duration = Duration::from_secs(60);
-/// The most departures that one search looks at.
+/// One search examines at most this many departures.
 const CANDIDATES_MAX: usize = 8;
-/// The most departures that one entry deletes because of their age.
+/// One log entry deletes at most this many expired departures.
 const EXPIRED_MAX: usize = 256;
 
 /// The facts of a machine at the time when its host was deleted or got another address.
@@ -85,7 +85,7 @@ enum DepartureCause {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Arrival {
     at: Elapsed,
-    /// The number of the departure whose new host it is.
+    /// The number of the departure that this host is presumed to continue, as its new host.
     departure: Option<u64>,
     /// Whether a person has deleted the host's keys since.
     #[since(level::HOST_IDENTITY)]
@@ -97,7 +97,7 @@ pub(crate) struct Arrival {
 pub(crate) enum Lookup {
     Host(Name, u64),
     Path(HostPath),
-    /// By the uid of the cluster. It has only the departures with recorded keys.
+    /// Finds departures by the uid of their cluster. Only departures with recorded keys are indexed this way.
     Cluster(u64),
     Key(String),
     /// Like `Cluster` and `Key`, but only for departures whose keys are still trusted. Only earlier feature levels use these.
@@ -146,7 +146,7 @@ impl Departure {
 }
 
 impl Tables {
-    /// The newest departures first.
+    /// Returns the departures that match `lookup`, newest first.
     fn find(&self, lookup: Lookup) -> impl Iterator<Item = (u64, &Arc<Departure>)> {
         let found = self.index.range((lookup.clone(), 0)..=(lookup, u64::MAX)).rev().take(CANDIDATES_MAX);
         found.filter_map(|(_, number)| Some((*number, self.departures.get(number)?)))
@@ -188,7 +188,7 @@ impl Tables {
     }
 }
 
-/// Deletes the departures that are a day old, and the oldest ones if there is no room.
+/// Deletes the departures that are a day old, and the oldest ones if their budget is exceeded.
 pub(crate) fn expire(state: &mut State) {
     let now = state.globals.clock.elapsed;
     for expired in 0.. {

@@ -1,4 +1,4 @@
-//! The maintenance windows of one host. They name it, so they are deleted with it, and created again for its new host.
+//! Moves the maintenance windows that name one host. They are deleted with that host, and created again for the machine's new host.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub(crate) fn goes_with_host(_: &State, spec: &Spec) -> bool {
     spec.get::<MaintenanceWindow>().is_some_and(|window| matches!(window.scope, WindowScope::Node(_)))
 }
 
-/// The windows of each host, except those that the request itself puts or deletes.
+/// Returns the maintenance windows of each host, except those that the request itself writes or deletes.
 pub(super) fn by_host(state: &State, preview: &Preview) -> BTreeMap<Name, Vec<Mute>> {
     let windows = preview.changed.iter().filter(|change| change.kind == Kind::MaintenanceWindow);
     let requested: BTreeSet<&Name> = windows.map(|window| &window.name).collect();

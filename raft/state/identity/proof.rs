@@ -18,7 +18,8 @@ pub fn awaits_key(state: &State, node: &Name) -> bool {
     state.identity.arrivals.contains(node)
 }
 
-/// The hosts whose key check has no answer yet. Peers connect to them for this purpose, because no counter may do so.
+/// Returns the hosts whose key check has no answer yet. Peers connect to them only for the check, because there may be no counter that
+/// connects to them.
 pub fn hosts_to_probe(state: &State) -> impl Iterator<Item = &Name> {
     let now = state.globals.clock.elapsed;
     let arrivals = state.identity.arrivals.iter();
@@ -36,7 +37,7 @@ fn may_have_orders(state: &State, node: &Name) -> bool {
     expects_key_soon(state, node) && state.may_inherit_orders(node)
 }
 
-/// Whether a host with a new address has yet to show that it is the machine which has its releases.
+/// Returns whether a host with a new address has yet to prove that it is the machine on which its releases were installed.
 fn may_be_rebuilt(state: &State, node: &Name) -> bool {
     let Some(arrival) = state.identity.arrivals.get(node) else { return false };
     let departure = arrival.departure.and_then(|number| state.identity.departures.get(&number));
@@ -63,7 +64,8 @@ pub(crate) fn note_key(state: &mut State, index: u64, node: &Name, path: &HostPa
     }
 }
 
-/// Ends the key check of a host: it gets the facts of the departure that has this key, and loses those of any other.
+/// Ends the key check of a host. The host inherits from the departure that has this key, and loses what it has inherited from any other
+/// departure.
 pub(super) fn identify(state: &mut State, index: u64, host: &Name, path: &HostPath, key: &str) {
     let Some(arrival) = state.identity.arrivals.get(host).map(|arrival| **arrival) else { return };
     let is_confirmed = arrival
@@ -163,7 +165,8 @@ fn correct_presumptions(state: &mut State, presumed: Option<u64>, found: Option<
     }
 }
 
-/// Takes the facts of a departure from a new host that is another machine. The new host starts as a new host, and awaits its own key.
+/// Takes back what a new host has inherited from a departure, because it is another machine. The host is then treated as newly added, and
+/// waits for its own key check.
 fn disinherit(state: &mut State, departure: &Departure, new_host: &Name) {
     let mut inherited = departure.stay.clone();
     if departure.cause == DepartureCause::Moved && departure.name == *new_host {
@@ -213,7 +216,7 @@ impl State {
             || key_changes::changed_at(self, host).is_some_and(|at| now.since(at) < KEY_WAIT)
     }
 
-    /// Whether a host with a new name and a new address has yet to show that it is no cordoned or stranded machine.
+    /// Returns whether a host with a new name and a new address has yet to prove that it is not a cordoned or stranded machine.
     pub(crate) fn may_inherit_orders(&self, node: &Name) -> bool {
         if self.identity.arrivals.get(node).is_none_or(|arrival| arrival.departure.is_some()) {
             return false;

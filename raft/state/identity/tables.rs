@@ -11,9 +11,9 @@ use crate::storage::table::Table;
 
 tables! {
     stored {
-        /// Oldest first.
+        /// The departures by their numbers, oldest first.
         departures: Table<u64, Departure> = Table::sized(prefix::DEPARTURES, 1024),
-        /// At most one row for each host.
+        /// The hosts that wait for their key check, by name.
         arrivals: Table<Name, Arrival> = Table::new(prefix::ARRIVALS),
     }
     derived {

@@ -6,11 +6,11 @@ use rscaler_model::{
     Alert, EntryKind, IncidentEntry, Run, RunId, RunState, RunStep, StepState, Task, misleads,
 };
 
-/// How much an incident keeps of the output of one step. The run has all of it, for as long as it is in the history.
+/// An incident keeps at most this many bytes of the output of one step. The run has the whole output, as long as it is in the history.
 const BYTES_KEPT: usize = 8 << 10;
 
 impl State {
-    /// One entry for each step of a run that collects evidence, in their order.
+    /// Returns one timeline entry for each step of a run that collects evidence, in the order of the steps.
     pub(super) fn evidence_entries(&self, run: &Run) -> Vec<IncidentEntry> {
         let steps = run.steps.iter().filter(|step| step.is_evidence);
         steps.map(|step| self.evidence_entry(run, step, None)).collect()
@@ -42,7 +42,8 @@ impl State {
         }
     }
 
-    /// Called when a step has ended. `why` is the reason of one that has failed without a task.
+    /// Stores the result of an evidence step in the incidents that wait for it. It is called when a step has ended. `why` is the reason if
+    /// the step has failed without a task.
     pub(crate) fn keep_evidence(&mut self, id: RunId, index: u32, why: Option<&str>) {
         let Some(run) = self.run(id).filter(|run| run.steps[index as usize].is_evidence) else { return };
         let collected = self.evidence_entry(run, &run.steps[index as usize], why);

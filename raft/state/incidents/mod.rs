@@ -26,7 +26,7 @@ use rscaler_model::{
 
 /// How many days an incident is kept after its end.
 const KEPT_DAYS: u32 = 90;
-/// The most incidents that one tick deletes.
+/// One tick deletes at most this many incidents.
 const EXPIRED_MAX: usize = if cfg!(test) { 8 } else { 1_000 };
 
 /// What an incident is about. A host keeps its incident if it moves to another cluster.
@@ -139,7 +139,7 @@ impl State {
         self.incident_at(trigger, Place::of(fact.host.as_ref(), fact.cluster.as_ref()))
     }
 
-    /// Adds an alert that has fired to its incident. If it has none, the shared incident of its place begins.
+    /// Adds an alert that has fired to its incident. If the alert has no incident, this opens the shared incident of its place.
     pub(crate) fn join_incident(
         &mut self,
         trigger: &Name,
@@ -157,7 +157,8 @@ impl State {
         id
     }
 
-    /// Adds an alert that has fired to the incident of its check. Opens one if the check is not the main alert of an incident already.
+    /// Adds an alert that has fired to the incident of its check. Opens a new incident unless the main alert of the current incident is
+    /// for this check.
     pub(crate) fn join_incident_of_check(
         &mut self,
         trigger: &Name,
@@ -377,7 +378,7 @@ fn worst<'a>(alerts: &[&'a Alert]) -> Option<&'a Alert> {
     alerts.iter().copied().max_by_key(|alert| alert.severity())
 }
 
-/// An alert with no annotation but a short summary.
+/// Returns a copy of an alert whose only annotation is a short summary.
 fn abridged(alert: &Alert) -> Alert {
     let mut short = alert.clone();
     short.annotations = [("summary".to_string(), shorten(&alert.summary(), DETAIL_BYTES_MAX))].into();

@@ -1,4 +1,4 @@
-//! The runs of incidents: repairs and messages, and what has become of them.
+//! Records the runs that belong to incidents, which are repairs and messages, and their outcomes.
 
 use super::Place;
 use crate::State;
@@ -25,13 +25,13 @@ fn repair_key(run: &Run) -> Option<(Name, RunId)> {
 }
 
 impl State {
-    /// Called for each new run.
+    /// Indexes a new run and adds it to its incident, if it is the run of a trigger. It is called for each new run.
     pub(crate) fn note_run_begun(&mut self, id: RunId) {
         self.incidents.repairs.extend(self.runs.by_id().get(&id).and_then(|run| repair_key(run)));
         self.add_repair(id);
     }
 
-    /// The incident whose repair or message a run is. `None` for a message about several incidents.
+    /// Returns the incident for which this run is a repair or a message. Returns `None` for a message about several incidents.
     pub(crate) fn incident_of_run(&self, run: &Run) -> Option<u64> {
         if let Some(incidents) = self.incidents.awaiting.get(&run.id) {
             return if incidents.len() == 1 { incidents.first().copied() } else { None };
@@ -40,7 +40,7 @@ impl State {
         self.incident(id)?.entries.iter().any(|entry| entry.run == Some(run.id)).then_some(id)
     }
 
-    /// The current incident at the place of a trigger's run. The run's alert chooses among several.
+    /// Returns the current incident at the place of a trigger's run. If there are several, the run's alert decides.
     fn incident_of_repair(&self, run: &Run) -> Option<u64> {
         let trigger = run.cause.trigger()?;
         let place = Place::of(run.scope.node.as_ref(), run.scope.cluster.as_ref());
@@ -50,7 +50,7 @@ impl State {
         }
     }
 
-    /// Adds the run of a trigger to its incident, if there is one that lacks it.
+    /// Adds the run of a trigger to its incident, unless there is no incident or the incident already has the run.
     pub(crate) fn add_repair(&mut self, id: RunId) {
         let Some(run) = self.run(id) else { return };
         let Some(incident) = self.incident_of_repair(run) else { return };
@@ -109,7 +109,7 @@ impl State {
         }
     }
 
-    /// Lets the open incidents of a message wait for the `later` one, which reports them too.
+    /// Adds the `later` message to the open incidents that wait for the message `run`, because the later message reports them too.
     pub(crate) fn note_message_replaced(&mut self, run: RunId, later: RunId) {
         for (id, position) in self.message_entries(run) {
             let Some(incident) = self.incident(id) else { continue };
@@ -159,7 +159,7 @@ impl State {
         printed.chain(failure_reason(run)).filter(|text| !text.is_empty()).collect::<Vec<_>>().join("\n")
     }
 
-    /// What the present attempt of a task has printed, in its chunks. Secrets were masked before it was stored.
+    /// Returns the chunks of output of a task's current attempt. Secrets were masked before the output was stored.
     pub(super) fn printed_by(&self, task: &Task) -> impl DoubleEndedIterator<Item = &[u8]> {
         let attempt = task.attempt;
         let chunks = self.tasks.outputs().range((task.id, 0)..=(task.id, u64::MAX)).map(|(_, chunk)| chunk);

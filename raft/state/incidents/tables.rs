@@ -16,7 +16,7 @@ tables! {
     derived {
         /// The incidents that are not final, by trigger, place and check. The check is empty for the shared incident of a place.
         current: BTreeMap<(Name, Place, String), u64>,
-        /// The final ones, in the order in which they expire.
+        /// The final incidents, in the order in which they expire.
         past: BTreeSet<(rscaler_model::Timestamp, u64)>,
         /// The incidents that wait for the outcome of a run.
         awaiting: BTreeMap<RunId, BTreeSet<u64>>,

@@ -18,7 +18,7 @@ use rscaler_model::{
     SshProfile, Token, TokenHash, Trigger,
 };
 
-/// The most changes in one command.
+/// One command may contain at most this many changes.
 const CHANGES_MAX: usize = 10_000;
 
 /// The objects as they would be after the changes so far.
@@ -113,8 +113,8 @@ impl State {
         Ok(self.put_drafted(preview, keys))
     }
 
-    /// Moves a maintenance window along with its host, unless the change's expectation fails. The window was checked before,
-    /// and no object refers to a window.
+    /// Applies a change that moves a maintenance window along with its host. Does nothing if the stored window is not what the change
+    /// expects. No validation is needed, because the window was checked before, and no object refers to a window.
     pub(crate) fn change_window(&mut self, index: u64, change: Change) {
         let Ok((_, preview, keys)) = self.draft_unchecked(index, &[change]) else { return };
         record_each_change(self, &Actor::System.into(), &preview);
@@ -238,7 +238,7 @@ impl State {
         Ok((preview, keys))
     }
 
-    /// The objects after the changes. Checks only what each change expects to find.
+    /// Returns the objects as they would be after the changes. It checks only that each change finds the stored object that it expects.
     pub(crate) fn draft_unchecked(
         &self,
         index: u64,

@@ -11,11 +11,11 @@ use rscaler_model::{Kind, Name, Object};
 
 /// How many bytes an object takes in addition to its encoded form: its key, pointers, entries in indexes.
 pub(crate) const OBJECT_BYTES: usize = 512;
-/// The most earlier versions of files that one entry deletes. The next entry continues.
+/// One log entry deletes at most this many earlier versions of files. The next entry continues.
 const FORGOTTEN_MAX: usize = 1_000;
 
 impl State {
-    /// Refuses changes that don't fit the budget, unless the objects take no more than before.
+    /// Refuses changes that exceed the budget, unless they do not make the objects larger.
     pub(crate) fn check_config_size(&self, objects: &[(Before, After)]) -> Result<(), Rejection> {
         // No command can add more than this. If that fits the budget, the objects don't have to be measured.
         let most = COMMAND_BYTES_MAX + objects.len() * OBJECT_BYTES;

@@ -44,7 +44,7 @@ impl KeepLimits {
         }
     }
 
-    /// The limits that keep all that either of the two keeps.
+    /// Returns limits that keep all data that `self` or `other` would keep.
     fn union(self, other: KeepLimits) -> KeepLimits {
         KeepLimits {
             raw: self.raw.max(other.raw),
@@ -64,7 +64,7 @@ impl KeepLimits {
     }
 }
 
-/// Limits that still hold although the settings have lower ones.
+/// The old limits, which stay in effect for a while after the settings have lowered them.
 #[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct DeletionDelay {

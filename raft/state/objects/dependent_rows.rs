@@ -22,15 +22,15 @@ use rscaler_model::{
     Elapsed, Kind, Meta, Name, Node, Object, ProjectHistory, RecordedKeys, RunId, Spec, Timestamp, stored,
 };
 
-/// The most rows that one entry deletes because of their age.
+/// One log entry deletes at most this many expired rows.
 const EXPIRED_MAX: usize = 256;
 
-/// An object as it was before such a change.
+/// An object as it was before a change removed its related data.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Kept {
     pub(crate) name: Name,
-    /// Its sealed values are empty, unless the change has removed some.
+    /// The object itself. Its sealed values are empty, unless the change has removed some of them.
     pub(crate) object: Arc<Object>,
     pub(crate) is_deleted: bool,
     /// Whether another object has had the name since.
@@ -84,7 +84,7 @@ impl State {
         deleted.map(|kept| (&kept.name, &kept.object, kept.at))
     }
 
-    /// Whether undoing the object with this uid to `spec` comes too late to restore its related data, because that is no longer kept.
+    /// Returns whether the related data of the object with this uid has expired, so that an undo to `spec` can no longer restore it.
     pub fn has_lost_belongings(&self, name: &Name, uid: u64, spec: &Spec) -> bool {
         let present = self.object(spec.kind(), name);
         present.is_none_or(|present| leaves_something(spec, &present.spec))
@@ -238,7 +238,8 @@ impl State {
         self.spec(kept.object.spec.kind(), &kept.name) == Some(&kept.object.spec)
     }
 
-    /// The row of the last object with this name, if that was deleted. The older rows were marked when it was created.
+    /// Returns the row of the last deleted object with this name, unless another object has had the name since. Older rows need no check:
+    /// they were marked when that object was created.
     fn last_deletion(&self, kind: Kind, name: &Name) -> Option<u64> {
         let (number, kept) = self.kept_under(kind, name).find(|(_, kept)| kept.is_deleted)?;
         (!kept.was_name_taken).then_some(number)
@@ -272,7 +273,7 @@ impl State {
         }
     }
 
-    /// Deletes the rows that are a day old, and the oldest ones if there is no room. Every entry ends with this.
+    /// Deletes the rows that are a day old, and the oldest ones if their budget is exceeded. It is called at the end of every log entry.
     pub(super) fn trim_dependent_rows(&mut self) {
         let now = self.globals.clock.elapsed;
         let mut over = now;
@@ -319,7 +320,7 @@ impl State {
         }
     }
 
-    /// Called once, after the state was loaded and its projects were indexed.
+    /// Rebuilds the indexes of the kept rows. It is called once, after the state was loaded and its projects were indexed.
     pub(crate) fn index_dependent_rows(&mut self) {
         let all: Vec<_> =
             self.objects.kept.iter().map(|(number, kept)| (*number, Arc::clone(kept))).collect();
@@ -360,7 +361,7 @@ pub(super) fn keep_dependent_rows(
     for (changed, (before, after)) in preview.changed.iter().zip(&preview.objects) {
         let name = &changed.name;
         let Some(object) = before else { continue };
-        // Neither revoked access nor a deleted secret ever comes back.
+        // Keep nothing for access objects and secrets, because an undo must never restore revoked access or a deleted secret.
         if changed.kind.is_of_access() || changed.kind == Kind::Secret {
             continue;
         }

@@ -15,9 +15,9 @@ use crate::{Notice, State};
 use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_model::{Actor, FactType, HostPath, Name, Origin, RecordedKeys};
 
-/// The most keys of one host.
+/// At most this many keys are recorded for one host.
 const HOST_KEYS_MAX: usize = 8;
-/// The most hosts on the path to a node, including itself. Validation refuses longer paths and those with a loop.
+/// The path to a node has at most this many hosts, including the node itself. Validation refuses longer paths and those with a loop.
 const HOPS_MAX: usize = 9;
 /// The port of a node that has neither a port nor an SSH profile.
 const SSH_PORT: u16 = 22;
@@ -93,7 +93,7 @@ impl State {
     }
 
     pub(crate) fn forget_host_keys(&mut self, node: &Name) {
-        // They may be stored with another node of the same host.
+        // The keys may be stored with another node of the same host, so delete them there too.
         if let Some(holder) =
             self.host_path(node).and_then(|path| self.objects.known_hosts.get(&path).cloned())
         {

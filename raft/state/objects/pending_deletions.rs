@@ -13,16 +13,16 @@ use crate::triggers::forget::FORGOTTEN_MAX;
 use rscaler_command::{Rejection, RejectionKind};
 use rscaler_model::{Kind, Name, SeriesId, stored};
 
-/// The most work that one entry does here, measured in rows of checks. Takes about 5 ms.
+/// One log entry does at most this much work here, measured in rows of checks. That takes about 5 ms.
 const WORK_MAX: usize = if cfg!(test) { 64 } else { 4_096 };
-/// What it costs to delete a series, compared with a check.
+/// Deleting a series costs as much as deleting this many checks.
 const SERIES_COST: usize = 4;
 
-/// How much of what is left of an object was already deleted.
+/// The progress of deleting the remaining data of a deleted object.
 #[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct PendingDeletion {
-    /// A counter's checks are deleted node by node, in order; this is the next.
+    /// The next node whose check is deleted. A counter's checks are deleted node by node, in order.
     pub(crate) next_node: Option<Name>,
 }
 
@@ -32,8 +32,8 @@ impl State {
         self.objects.pending_deletions.insert((kind, name.clone()), PendingDeletion::default());
     }
 
-    /// Deletes a part of what is left of deleted objects. What triggers have to forget comes first, because the triggers
-    /// wait for that.
+    /// Deletes a part of the remaining data of deleted objects. The old tracking data of triggers is deleted first, because the triggers
+    /// can't evaluate until it is gone.
     pub(crate) fn delete_some(&mut self) {
         // Delete nothing in an entry that has already changed many objects, so that it does not take too long.
         let mut left = if self.changes_made > WORK_MAX / 8 { 0 } else { WORK_MAX };

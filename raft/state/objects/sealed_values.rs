@@ -32,7 +32,7 @@ impl State {
         self.objects.kept_by_name.iter().map(|(kind, name, _)| (*kind, name))
     }
 
-    /// Erases the sealed values that are kept of the earlier versions of this object.
+    /// Erases the sealed values in the kept earlier versions of this object.
     pub(super) fn erase_kept_values(&mut self, name: &Name, object: &Object) {
         let holders = self.holders_of_sealed_values(object.spec.kind(), name);
         let own = holders.filter(|(holder, kept)| holder & KEPT != 0 && kept.meta.uid == object.meta.uid);
@@ -43,7 +43,7 @@ impl State {
         }
     }
 
-    /// `holder` is a number from [`State::holders_of_sealed_values`].
+    /// Replaces the sealed values of a current or a kept object. `holder` is a number from [`State::holders_of_sealed_values`].
     pub(crate) fn replace_sealed_values(&mut self, kind: Kind, name: &Name, holder: u64, values: &[Sealed]) {
         if holder & KEPT == 0 {
             self.objects.replace_sealed(&(kind, name.clone()), values.iter().cloned());
@@ -62,7 +62,7 @@ impl State {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Loss {
     None,
-    /// It removes one, and overwrites none.
+    /// The edit removes a sealed value, and overwrites none.
     Removed,
     Overwritten,
 }

@@ -13,7 +13,8 @@ use rscaler_util::encodings::Missing;
 
 const KEEP_LEAST: Duration = Duration::from_secs(3600);
 const KEEP_MOST: Duration = Duration::from_secs(3660 * 24 * 3600);
-/// The shortest grace. A peer first spends five seconds asking for its session, and stops its work five seconds before the grace ends.
+/// The lowest allowed `stall_grace`. A peer first spends five seconds asking for its session, and stops its work five seconds before the
+/// grace period ends.
 const STALL_GRACE_MIN: Duration = Duration::from_secs(10);
 const STALL_GRACE_MAX: Duration = Duration::from_secs(600);
 

@@ -18,7 +18,7 @@ tables! {
         file_versions: Table<(Name, u64), FileVersion> = Table::sized(prefix::FILE_VERSIONS, 320),
         host_keys: Table<Name, RecordedKeys> = Table::new(prefix::HOST_KEYS),
         pending_deletions: Table<(Kind, Name), PendingDeletion> = Table::new(prefix::PENDING_DELETIONS),
-        /// Objects with what belonged to them, in the order in which they have lost it.
+        /// The objects and related data that are kept for an undo, in the order of the changes that removed them.
         kept: Table<u64, Kept> = Table::sized(prefix::DEPENDENT_ROWS, OBJECT_BYTES),
     }
     derived {

@@ -133,7 +133,7 @@ fn follow_jumps(draft: &Draft<'_>, from: Option<&Name>, profile: &Name) -> Resul
     }
 }
 
-/// The checks that need no other object.
+/// Runs the checks of an object that need no other object.
 pub(super) fn check_content(_: &State, spec: &Spec, errors: &mut ValidationErrors) {
     match spec {
         Spec::Job(job) => rscaler_model::check_job(job, &Parameter::is_needed, errors),

@@ -4,7 +4,7 @@
 
 use rscaler_model::{Capabilities, Needs};
 
-/// Those of `peers` that may do work with these `needs`.
+/// Returns the `peers` that may do work with these `needs`.
 pub(crate) fn able<'a, Peer>(
     peers: &'a [Peer],
     capabilities: impl Fn(&Peer) -> &Capabilities,

@@ -26,7 +26,7 @@ impl State {
         self.globals.feature_level
     }
 
-    /// Whether a counter was made by a release that read the devices and mounts of all containers.
+    /// Returns whether a counter was created by an early rscaler release, which read the devices and mounts of all containers.
     pub fn is_early_counter(&self, counter: &Name) -> bool {
         let since = self.globals.services_since;
         self.object(Kind::Counter, counter)

@@ -31,7 +31,7 @@ use rscaler_model::{
 /// How long a join token may live.
 const JOIN_TOKEN_TTL_MAX: Duration = Duration::from_secs(3600);
 const JOIN_TOKENS_MAX: usize = 100;
-/// The most peers. Raft's cost grows with their number, and more voters would have no benefit.
+/// A control plane has at most this many peers. Raft's cost grows with their number, and more voters would have no benefit.
 const PEERS_MAX: usize = 32;
 
 impl State {
@@ -294,7 +294,7 @@ impl State {
         }
     }
 
-    /// A peer in messages: `peer p2`, or its number if it was removed.
+    /// Returns how messages name a peer: `peer p2`, or its number if it was removed.
     pub(super) fn peer_called(&self, peer: PeerId) -> String {
         self.peers.by_id.get(&peer).map_or_else(|| format!("peer {peer}"), |row| format!("peer {}", row.name))
     }
@@ -368,7 +368,7 @@ impl State {
         id
     }
 
-    /// Forgets the clocks of the other peers and continues with that of the survivor. Otherwise the events that follow
+    /// Forgets the clocks of the other peers, and continues with the clock of the only surviving peer. Otherwise the events that follow
     /// would get an old time.
     pub(super) fn go_on_alone(&mut self, origin: &Origin, newest_key: u32, wall: Timestamp) -> Outcome {
         self.globals.clocks = PeerClocks::default();

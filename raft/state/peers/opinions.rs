@@ -13,9 +13,9 @@ use super::capabilities::able;
 use crate::State;
 use crate::storage::table::RowKey;
 
-/// Opinions about further routes are not stored.
+/// Opinions are stored for at most this many routes.
 const ROUTES_MAX: usize = 50_000;
-/// Tasks are placed after most commands, so only this many routes are searched for suspects then.
+/// Assigning tasks searches at most this many routes for peers that are cut off, because tasks are assigned after most commands.
 const SEARCHED_FOR_TASKS_MAX: usize = 1000;
 
 pub(super) type Opinions = BTreeMap<PeerId, Opinion>;
@@ -49,7 +49,8 @@ pub fn routes(state: &State) -> impl Iterator<Item = &Route> {
     state.peers.opinions.iter().map(|(route, _)| route)
 }
 
-/// The opinions about all routes of a host. A peer without a session can't withdraw its own, so they are left out.
+/// Returns the opinions about all routes of a host. Those of peers without a session are left out, because such a peer can't withdraw
+/// them.
 pub(crate) fn at<'a>(state: &'a State, host: &Name) -> Vec<(&'a Route, Opinion)> {
     let rows = state.peers.opinions.range(Route::login(host)..);
     let mut found = Vec::new();
@@ -143,7 +144,7 @@ pub fn cut_off_from(state: &State, host: &Name) -> BTreeSet<PeerId> {
     own.flat_map(|(route, all)| cut_off_in(state, route, all)).collect()
 }
 
-/// The peers that are cut off from any host. They probably don't reach its neighbours either.
+/// Returns the peers that are cut off from any host. Such a peer probably can't reach that host's neighbours either.
 pub fn suspects(state: &State) -> BTreeSet<PeerId> {
     first_suspects(state, ROUTES_MAX)
 }
@@ -283,7 +284,8 @@ fn successor(state: &State, route: &Route) -> Option<PeerId> {
     round_robin(state, &peers)
 }
 
-/// Makes the moves of a rebalancing. A suspect gets a host only if no other peer can collect it.
+/// Reassigns hosts as a rebalancing has decided. A suspect (a peer that is cut off from any host) gets a host only if no other peer can
+/// collect it.
 pub(super) fn assign_avoiding_suspects(state: &mut State, moves: Vec<(Name, Option<PeerId>)>) {
     let suspects = suspects(state);
     for (host, mut peer) in moves {

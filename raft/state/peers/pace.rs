@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::versioned;
 use crate::State;
 
-/// For this long, an event may have consequences that wait for a tick.
+/// An event counts as recent for this long, because its consequences may still wait for a tick.
 const RECENT: Duration = Duration::from_secs(10);
 
 /// Whether no peer has a task, and no event is recent.

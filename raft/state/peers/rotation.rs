@@ -33,8 +33,8 @@ impl State {
         self.record(origin.clone(), NewFact::new(FactType::KeyRotationStarted));
     }
 
-    /// Asks for a new key that no peer has yet. If another new key was on its way, that is given up, because a removed peer
-    /// may have it.
+    /// Asks for a new key that no peer has yet. If another new key was being distributed, it is abandoned, because a removed peer may have
+    /// it.
     pub(crate) fn want_new_key(&mut self) {
         let keys = &mut self.globals.keys;
         keys.wanted = keys.wanted.saturating_add(1);
@@ -92,7 +92,7 @@ impl State {
             );
             self.notify_peers();
         } else if live.with_key == 0 && live.without_key > 0 {
-            // No live peer has the key. The one that made it may never come back.
+            // No live peer has the key, and the peer that made it may never come back. So ask for another key.
             self.want_new_key();
         }
     }
@@ -120,7 +120,7 @@ impl State {
     }
 }
 
-/// Whether both have the same length. A value that is sealed with another key keeps its length.
+/// Returns whether two sealed values have the same length. A value keeps its length when it is sealed with another key.
 fn has_size_of(anew: &Sealed, sealed: &Sealed) -> bool {
     anew.ciphertext.len() == sealed.ciphertext.len() && anew.wrapped_key.len() == sealed.wrapped_key.len()
 }

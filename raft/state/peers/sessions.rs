@@ -47,7 +47,7 @@ impl State {
             self.peers.sessions.get(&peer).or(self.peers.stalled.get(&peer)).map(Arc::clone)
         {
             if session.boot == boot {
-                // The peer's lease has run out, or the first answer was lost.
+                // The peer opens its session again, because its lease has run out or the first answer was lost.
                 versioned::resume_session(self, peer);
                 return Ok(Reply::Session { epoch: session.epoch, ttl_ms });
             }
@@ -189,7 +189,7 @@ impl State {
         self.dispatch();
     }
 
-    /// The sessions of peers that get new work. Drained peers get some only if there are no others.
+    /// Returns the sessions of the peers that get new work. Drained peers are included only if there are no other peers.
     pub(crate) fn working_sessions(&self) -> Vec<(PeerId, &Arc<Session>)> {
         if self.is_plane_paused() {
             return Vec::new();

@@ -77,7 +77,7 @@ pub(super) fn stall_session(state: &mut State, peer: PeerId) {
     state.suspend_tasks(session.epoch, expires, &format!("{called} did not answer"));
 }
 
-/// Gives a peer's session its full time again, and makes it live if it is stalled.
+/// Renews a peer's session for its full lifetime, and makes it live again if it is stalled.
 pub(super) fn resume_session(state: &mut State, peer: PeerId) {
     let stalled = state.peers.stalled.remove(&peer);
     let Some(session) = stalled.clone().or_else(|| state.peers.sessions.get(&peer).cloned()) else {

@@ -18,7 +18,7 @@ tables! {
         acknowledged: Table<PeerId, LogPosition> = Table::new(prefix::ACKNOWLEDGED),
         join_tokens: Table<[u8; 32], JoinToken> = Table::new(prefix::JOIN_TOKENS),
         sessions: Table<PeerId, Session> = Table::new(prefix::SESSIONS),
-        /// Sessions that were not renewed in time. A peer has a row in at most one of the two tables.
+        /// The sessions that were not renewed in time. A peer's session is either here or in the table of live sessions, never in both.
         stalled: Table<PeerId, Session> = Table::new(prefix::STALLED),
         assignments: Table<Name, Assignment> = Table::new(prefix::ASSIGNMENTS),
         /// Only routes that fail, or that some peer is cut off from, have a row.

@@ -17,7 +17,7 @@ use crate::State;
 use crate::messages::unsent;
 pub use crate::triggers::built_in::{disk_forecast, last_evaluation};
 
-/// The most planners whose plans are counted.
+/// Plan revisions are stored for at most this many planners.
 const PLANNERS_MAX: usize = 64;
 
 /// The [`Plan::revision`] of a planner's next plan. `None` while the control plane is paused, or if the last tick is not of `term`.
@@ -29,7 +29,7 @@ pub fn next_revision(state: &State, planner: &Name, term: u64) -> Option<u64> {
     Some(state.plans.revisions.get(planner).map_or(0, |revision| **revision))
 }
 
-/// A peer's last report of each variant.
+/// Returns the last report of each type that a peer has sent.
 pub fn peer_reports(state: &State, peer: PeerId) -> &[PeerReport] {
     state.plans.peer_reports.get(&peer).map(|reports| reports.as_slice()).unwrap_or_default()
 }
@@ -42,7 +42,7 @@ struct AlertChanges {
 }
 
 impl State {
-    /// The reply says for each change whether its premises held.
+    /// Applies the changes of a plan whose premises still hold. The reply says for each change whether they held.
     pub(crate) fn apply_plan(&mut self, plan: &Plan) -> Outcome {
         self.check_not_paused()?;
         if next_revision(self, &plan.planner, plan.term) != Some(plan.revision) {
@@ -90,7 +90,7 @@ impl State {
         reports.retain(|old| discriminant(old) != discriminant(report));
         reports.push(report.clone());
         self.plans.peer_reports.insert(peer, reports);
-        // Only this command adds rows, so deleting those of removed peers here bounds the table.
+        // Delete the rows of removed peers. Only this command adds rows, so doing it here limits the size of the table.
         let reporters = self.plans.peer_reports.iter().map(|(id, _)| *id);
         let removed: Vec<PeerId> = reporters.filter(|id| self.peer(*id).is_none()).collect();
         for id in removed {

@@ -11,7 +11,7 @@ tables! {
     stored {
         /// How many plans of each planner were applied.
         revisions: Table<Name, u64> = Table::new(prefix::PLAN_REVISIONS),
-        /// Each peer's last report of each variant.
+        /// The last report of each type that each peer has sent.
         peer_reports: Table<PeerId, Vec<PeerReport>> = Table::new(prefix::PEER_REPORTS),
     }
 }

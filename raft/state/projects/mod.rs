@@ -25,7 +25,7 @@ use rscaler_model::{
     ProjectVersion, RunId, SyncPolicy, UsedVersion,
 };
 
-/// The longest reason of a failure that is kept, in bytes.
+/// The reason of a failure is truncated to this many bytes.
 const REASON_BYTES_MAX: usize = 1024;
 /// The largest encoded description of a commit.
 const COMMIT_BYTES_MAX: usize = 2048;
@@ -97,7 +97,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Starts a run that works in files which a person has sent. Like those of a ref, they are kept only for this run.
+    /// Starts a run that uses files which a person has uploaded. Like the files of a Git ref, they are kept only for this run.
     pub(super) fn start_run_with_files(
         &mut self,
         origin: &Origin,
@@ -232,7 +232,7 @@ impl State {
         }
     }
 
-    /// Gives a project whose deletion is undone its versions again.
+    /// Restores the versions of a project whose deletion is undone.
     pub(super) fn give_back_to_project(&mut self, name: &Name, kept: &ProjectHistory) {
         kept.versions.iter().for_each(|version| self.hold_project_content(version));
         self.change_history(name, |history| history.clone_from(kept));
@@ -334,7 +334,7 @@ impl State {
         steps.filter_map(|step| Some(&self.plan(&step.plan)?.kind))
     }
 
-    /// Whether a step of the run fetches the project before any works in it.
+    /// Returns whether a step of the run fetches the project before any step uses its files.
     pub fn is_synced_by(&self, run: RunId, project: &Name) -> bool {
         let first = self.kinds_of(run).find_map(|kind| match kind {
             ActionKind::SyncProject(sync) if sync.project == *project => Some(true),
@@ -349,7 +349,7 @@ impl State {
         self.spec(Kind::Project, name)?.get()
     }
 
-    /// The versions of a project, and how it was last fetched. `None` until there is one of these.
+    /// Returns the versions of a project and the result of its last fetch. Returns `None` if it has neither yet.
     pub fn project_history(&self, name: &Name) -> Option<&Arc<ProjectHistory>> {
         self.projects.by_name.get(name)
     }

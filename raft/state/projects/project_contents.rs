@@ -20,7 +20,7 @@ const LOOSE_MAX: Duration = Duration::from_secs(3600);
 const PAUSE_MAX: Duration = Duration::from_secs(120);
 /// Pieces can't take the last part of the configuration's budget. It is left for objects, such as the nodes that scaling adds.
 const RESERVED_BYTES: u64 = CONFIG_BYTES / 16;
-/// The most pieces without a version that one entry deletes.
+/// One log entry deletes at most this many pieces that belong to no version.
 const FORGOTTEN_MAX: usize = 256;
 
 /// Reference counts of archives and pieces. They are derived from the tables.
@@ -53,7 +53,7 @@ impl ContentUses {
     }
 }
 
-/// Counts one use less. Returns whether it was the last.
+/// Decrements a reference count. Returns whether that was the last reference.
 fn is_last(uses: &mut BTreeMap<Digest, u32>, of: Digest) -> bool {
     let Some(count) = uses.get_mut(&of) else { return false };
     *count -= 1;
@@ -76,7 +76,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Stores the list of an archive's pieces, and returns its hash. It is deleted again unless the caller holds it.
+    /// Stores the list of an archive's pieces, and returns its hash. The archive is deleted again unless the caller takes a reference to
+    /// it.
     pub(crate) fn add_archive(&mut self, pieces: &[Digest]) -> Result<Digest, Rejection> {
         let archive = rscaler_codec::fingerprint(pieces);
         if self.projects.archives.contains(&archive) {
@@ -113,7 +114,7 @@ impl State {
         }
     }
 
-    /// Indexes all archives as unused. The caller then holds those that are used.
+    /// Indexes all archives as unused. The caller then takes a reference to each archive that is used.
     pub(crate) fn index_project_contents(&mut self) {
         self.projects.contents.loose =
             self.projects.pieces.iter().map(|(id, piece)| (piece.added, *id)).collect();

@@ -22,7 +22,7 @@ tables! {
     derived {
         /// Projects that have earlier versions, by the time of the oldest.
         by_oldest_version: BTreeSet<(Timestamp, Name)>,
-        /// Who uses the archives and pieces of projects.
+        /// The reference counts of the archives and pieces of projects.
         contents: ContentUses,
     }
 }

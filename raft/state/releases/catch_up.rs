@@ -31,7 +31,7 @@ pub(crate) enum CatchUp {
     Failed(String),
 }
 
-/// How far a new machine has come with its releases.
+/// Returns the progress of installing the cluster's releases on a new machine.
 pub(super) fn progress(state: &mut State, host: &Name, cluster: &Name) -> CatchUp {
     if let Some(failure) = &state.balancing.host(host).install_failure {
         return CatchUp::Failed(failure.reason.clone());
@@ -46,8 +46,8 @@ pub(super) fn progress(state: &mut State, host: &Name, cluster: &Name) -> CatchU
     CatchUp::Done
 }
 
-/// Begins the run that gives a host the wanted release with this number. With `drain`, a host in service only leaves it, and a
-/// later plan begins the run.
+/// Begins the run that installs the wanted release with this number on a host. With `drain`, a host in service is only taken out of
+/// service now, and a later plan begins the run.
 pub(crate) fn install(state: &mut State, cluster: &Name, host: &Name, number: u64) {
     let Some(release) = state.releases_of(cluster).iter().find(|release| release.number == number).cloned()
     else {
@@ -253,7 +253,8 @@ impl State {
         self.create_run(Cause::Scaling { cluster: cluster.clone(), reason }, scope, steps, None).map(Some)
     }
 
-    /// Whether the projects of a release are at this commit anyway. Then a new machine need not wait for their repository.
+    /// Returns whether the projects of a release are already at this commit. Then a new machine need not wait for a fetch from their
+    /// repository.
     fn has_commit(&self, release: &Release, commit: &str) -> bool {
         release.steps.iter().filter_map(|step| step.action.kind.in_project()).all(|action| {
             let git = self.project(&action.project).and_then(|project| project.git.as_ref());

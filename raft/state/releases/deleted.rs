@@ -61,7 +61,7 @@ impl State {
         })
     }
 
-    /// Called when an undo has brought back an object.
+    /// Restores the deleted releases of a job or a cluster. It is called when an undo has brought back an object.
     pub(crate) fn restore_deleted_releases(&mut self, kind: Kind, name: &Name) {
         if !matches!(kind, Kind::Job | Kind::Cluster) {
             return;

@@ -10,7 +10,8 @@ use crate::release_reuse::guessed_skips;
 use crate::release_source::is_rollback;
 use crate::runs::retries::may_read;
 
-/// Called when a run of a job has ended, and its hosts' releases are recorded.
+/// Marks the hosts whose installation differs from the release. It is called after a run of a job has ended and its hosts' releases were
+/// recorded.
 pub(super) fn note(state: &mut State, run: &Run) {
     let Some((cluster, job)) = run.scope.cluster.as_ref().zip(run.job.as_ref()) else { return };
     if !state.is_catch_up(run.id) && !is_rollback(run) && run.retry_of.is_none() {
@@ -172,7 +173,7 @@ fn result_as_input<'a>(
     Some((variable, state.result_on(step, Some(host)).ok()?.ok()?))
 }
 
-/// What the same step has printed on a host in the `original` run of a release.
+/// Returns what the same step printed on a host in the `original` run of a release.
 fn printed_then(state: &State, original: &Run, step: &RunStep, host: &Name) -> Option<String> {
     let same = original.steps.iter().find(|other| other.plan == step.plan && other.target == step.target)?;
     state.result_on(same, Some(host)).ok()?.ok()

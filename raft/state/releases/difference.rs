@@ -18,7 +18,8 @@ pub fn install_order<'a>(state: &'a State, cluster: &Name) -> Vec<&'a Release> {
     jobs.into_iter().filter_map(|job| history::wanted(state, cluster, job)).collect()
 }
 
-/// The jobs whose releases a new host gets after that of `job` now, but would get before it once `job` has run again.
+/// Returns the jobs whose install order would change if `job` ran again. A new host now gets their releases after that of `job`, but would
+/// then get them before it.
 pub fn reordered_jobs<'a>(state: &'a State, cluster: &Name, job: &'a Name) -> Vec<&'a Name> {
     let others = state.releases_of(cluster).iter().map(|release| &release.job).filter(|other| *other != job);
     let future = in_order(state, others.chain([job]));
@@ -64,7 +65,7 @@ pub(super) fn newest_number(state: &State, cluster: &Name) -> u64 {
     state.releases_of(cluster).last().map_or(0, |release| release.number)
 }
 
-/// Raises the baseline of a host that lacks nothing.
+/// Raises the baseline of a host that has all wanted releases.
 pub(super) fn settle(state: &mut State, cluster: &Name, host: &Name) {
     if is_kept_current(state, host) && missing(state, cluster, host).is_empty() {
         let newest = newest_number(state, cluster);
@@ -81,7 +82,7 @@ pub(super) fn works_with(state: &State, host: &Name, release: &Release) -> bool 
     state.has_whole(host, release) && state.is_in_service(host) && state.application(host).ailing.is_none()
 }
 
-/// The hosts that were there when the run of a release ended, and don't have it.
+/// Returns the hosts that were in the cluster when the run of a release ended, and don't have the release.
 pub(super) fn lacking(state: &State, cluster: &Name, release: &Release) -> BTreeSet<Name> {
     let hosts = state.nodes_of(cluster).filter(|host| {
         let since = state.machine(host).map(|machine| machine.since).or_else(|| state.joined(host));

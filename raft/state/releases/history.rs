@@ -20,11 +20,11 @@ const ENTRIES_MAX: usize = 20;
 #[stored(fields = 9)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct HistoryEntry {
-    /// What a new host gets while the cluster wants this entry.
+    /// The release that a new host gets while the cluster wants this entry.
     pub release: Release,
     /// Who started its run. `None` for a release from before the history was kept.
     pub by: Option<Actor>,
-    /// Set for a rollback or a promotion.
+    /// The earlier release that this one installs again. It is set only for a rollback or a promotion.
     pub source: Option<ReleaseSource>,
     /// How its run has ended. Only a rollback gets its entry while it is running.
     pub outcome: RunState,
@@ -32,11 +32,11 @@ pub struct HistoryEntry {
     pub status: ReleaseStatus,
     /// All steps of its run, without their tasks. Empty if they were too large, or if the history was not kept yet.
     pub steps: Vec<(RunStep, Arc<Action>)>,
-    /// The pace that the parts of these steps refer to.
+    /// The batch settings of the run, to which the rollout parts of `steps` refer.
     pub pace: Option<Pace>,
     /// Whether its run has pinned files. They may have been deleted since.
     pub was_pinned: bool,
-    /// The uids of its cluster and its job. Other objects with their names don't inherit it.
+    /// The uids of the entry's cluster and job. They keep later objects with the same names from inheriting the entry.
     pub(crate) owners: (u64, u64),
 }
 
@@ -44,11 +44,11 @@ pub struct HistoryEntry {
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ReleaseStatus {
-    /// The cluster wants it, or did so earlier.
+    /// The cluster wants this release, or wanted it earlier.
     Accepted,
-    /// Some hosts lack it. The planner accepts it if these leave service before the job's next release.
+    /// Some hosts lack this release. The planner accepts it if those hosts leave service before the job's next release.
     Incomplete,
-    /// Its run was stopped, undone, or only for some hosts.
+    /// The release's run was stopped or undone, or was only for some hosts.
     Abandoned,
 }
 
@@ -97,7 +97,7 @@ fn owners(state: &State, cluster: &Name, job: &Name) -> Option<(u64, u64)> {
     Some((state.object(Kind::Cluster, cluster)?.meta.uid, state.object(Kind::Job, job)?.meta.uid))
 }
 
-/// The entry of an accepted release about which nothing else is known.
+/// Builds the history entry of an accepted release whose other details were not recorded.
 pub(super) fn bare_entry(state: &State, cluster: &Name, release: &Release) -> HistoryEntry {
     HistoryEntry {
         release: release.clone(),
@@ -168,7 +168,7 @@ pub(super) fn last_different(state: &State, cluster: &Name, new: &Release) -> Op
     Some(own.find(|release| !release.has_values_like(new))?.number)
 }
 
-/// The entry of the run that has made a release. It is an earlier one if the release has come back through rollbacks.
+/// Returns the entry of the run that first made a release. That is an earlier entry if rollbacks have restored the release.
 pub(super) fn original(state: &State, cluster: &Name, entry: &HistoryEntry) -> Option<Arc<HistoryEntry>> {
     std::iter::successors(restored_by(state, cluster, entry), |entry| restored_by(state, cluster, entry))
         .last()

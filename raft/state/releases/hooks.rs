@@ -1,4 +1,5 @@
-//! The rules of releases that earlier topics call. They are methods, because those topics may not import this one.
+//! Lets topics that come earlier in the import order call the rules of releases. The rules are methods here, because those topics may not
+//! import this one.
 
 use rscaler_model::{Name, Run, RunStep};
 
@@ -31,7 +32,7 @@ impl State {
         versioned::passes_over_failure(self, run, step)
     }
 
-    /// Called when a host has left a cluster. Only earlier feature levels have anything to forget.
+    /// Removes a host that has left a cluster from the data about its releases. Only earlier feature levels store such data.
     pub(crate) fn forget_in_releases(&mut self, cluster: &Name, host: &Name) {
         versioned::host_left(self, cluster, host);
     }

@@ -24,7 +24,8 @@ pub fn is_pinned(state: &State, release: &Release) -> bool {
     state.releases.pins.get(&release.run).is_some_and(|pins| !pins.is_record || release.is_restored)
 }
 
-/// Called before each step. A file is recorded at its first use, because the run may have waited, or an earlier step may store it.
+/// Records the files that a step uses. It is called before each step. A file is recorded at its first use, because the run may have
+/// waited, or an earlier step may store the file.
 pub(super) fn record_files(state: &mut State, run: &Run, step: &RunStep) {
     let Some(action) = state.plan(&step.plan).filter(|action| is_recorded(step, action)) else { return };
     if state.cluster_released_by(run).is_none() || is_rollback(run) {
@@ -40,7 +41,8 @@ pub(super) fn record_files(state: &mut State, run: &Run, step: &RunStep) {
     }
 }
 
-/// Called when a run ends. The release names the commit of a single project from git, so its files need no record.
+/// Records the project versions of a run that has ended. If there is a single project from Git, its files need no record, because the
+/// release names the commit.
 pub(super) fn record_projects(state: &mut State, run: &Run) {
     if state.cluster_released_by(run).is_none() || is_rollback(run) {
         return;
@@ -69,7 +71,7 @@ pub(super) fn inputs_of(action: &Action) -> Vec<Input> {
     objects.filter(|(kind, _)| matches!(kind, Kind::File | Kind::Project)).collect()
 }
 
-/// Adds to the record of a run, if there is room.
+/// Adds inputs to the record of a run, if the budget allows it.
 fn extend(state: &mut State, run: RunId, add: impl FnOnce(&mut Pins)) {
     let kept = state.releases.pins.get(&run).map(|pins| Pins::clone(pins));
     let mut pins = kept.unwrap_or(Pins { is_record: true, ..Pins::default() });
@@ -88,7 +90,7 @@ pub(super) fn records(state: &State) -> impl Iterator<Item = (RunId, &Pins)> {
     state.releases.pins.iter().filter(|(_, pins)| pins.is_record).map(|(run, pins)| (*run, &**pins))
 }
 
-/// The runs whose records are never deleted for room: open ones, and those of wanted releases.
+/// Returns the runs whose records are never deleted to free space: open runs, and the runs of wanted releases.
 fn runs_in_use(state: &State) -> BTreeSet<RunId> {
     let wanted = state.releases.by_cluster.iter().flat_map(|(_, row)| &row.last).map(|release| release.run);
     wanted.chain(state.runs.open().iter().copied()).collect()
@@ -117,7 +119,7 @@ pub(super) fn make_room(state: &mut State, bytes: u64) -> bool {
     true
 }
 
-/// The files and pushed projects of these steps for which a release that began now would have no room.
+/// Returns the files and pushed projects of these steps that would not fit the budget for records if a release began now.
 pub fn too_large_to_record(state: &State, steps: &[StepPreview]) -> Vec<Input> {
     let mut room = room(state, &runs_in_use(state));
     let mut room_for_files = COMMAND_BYTES_MAX as u64;
@@ -143,7 +145,7 @@ pub fn too_large_to_record(state: &State, steps: &[StepPreview]) -> Vec<Input> {
     inputs
 }
 
-/// The files and pushed projects of a release of which it has no record.
+/// Returns the files and pushed projects that a release uses but has not recorded.
 pub fn unrecorded(state: &State, release: &Release) -> BTreeSet<Input> {
     let steps = release.steps.iter().filter(|step| step.when.is_forward());
     let mut inputs = BTreeSet::from_iter(steps.flat_map(|step| inputs_of(&step.action)));
@@ -172,7 +174,7 @@ pub fn changed_inputs<'a>(
     inputs
 }
 
-/// Whether two releases had the same files and projects. Without both records, only the times of edits can tell.
+/// Returns whether two releases had the same files and projects. If either has no record, this is judged by the times of edits.
 pub(crate) fn have_same_files(state: &State, earlier: &Release, later: &Release) -> bool {
     let steps = earlier.steps.iter();
     steps.flat_map(|step| inputs_of(&step.action)).all(|input| {

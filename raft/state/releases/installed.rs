@@ -1,4 +1,4 @@
-//! How far the record of a host's release can be trusted.
+//! Tracks whether the recorded release of a host is confirmed, or may differ from what is installed.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ impl std::fmt::Display for Unconfirmed {
     }
 }
 
-/// Why a host may not have what [`State::releases_on`] says for a job.
+/// Returns why a host may not have the release of a job that [`State::releases_on`] reports.
 pub fn unconfirmed(state: &State, host: &Name, job: &Name) -> Option<Unconfirmed> {
     let cluster = &state.node(host)?.cluster;
     if let Some(run) = super::open_runs(state, cluster, job).find(|run| has_reached(state, run, host)) {

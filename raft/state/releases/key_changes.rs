@@ -12,7 +12,7 @@ use crate::{Notice, State};
 const BOOT_TIME: &str = "node_boot_time_seconds";
 const SENT_BYTES: &str = "node_network_transmit_bytes_total";
 
-/// Called before the keys at a host's address become `keys`.
+/// Records a key change if none of a host's recorded keys is among the new `keys`. It is called before the keys are replaced.
 pub(super) fn compare_keys(state: &mut State, host: &Name, keys: &[String]) {
     let mut known = state.host_keys(host);
     state.balancing.change_host(host, |row| known.append(&mut row.forgotten_keys));
@@ -53,7 +53,7 @@ fn store(state: &mut State, host: &Name, change: KeyChange) {
     state.notify(Notice::Machine(host.clone()));
 }
 
-/// When the keys of a host were replaced, as long as it is not known which releases it has.
+/// Returns when the keys of a host were replaced. Returns `None` once it is known which releases the host has.
 pub(crate) fn changed_at(state: &State, host: &Name) -> Option<Timestamp> {
     state.balancing.host(host).key_change.map(|change| change.at)
 }

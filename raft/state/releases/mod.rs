@@ -58,11 +58,11 @@ use rscaler_model::{
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Releases {
-    /// How many there have been.
+    /// How many releases the cluster has had.
     pub(crate) count: u64,
-    /// The wanted one of each job, oldest first.
+    /// The wanted release of each job, oldest first.
     pub(crate) last: Vec<Release>,
-    /// Only earlier feature levels set it.
+    /// Only the rules of earlier feature levels set this field.
     #[since(rscaler_model::level::ROTATION)]
     pub(crate) candidate: Option<Candidate>,
 }
@@ -72,21 +72,22 @@ pub(crate) struct Releases {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Release {
-    /// Its place among all releases of its cluster, from 1 on.
+    /// The position of this release among all releases of its cluster. The first has the number 1.
     pub number: u64,
     /// The name of the job.
     pub job: Name,
-    /// The run, which the history may have forgotten.
+    /// The run that made this release. It may have been deleted from the history.
     pub run: RunId,
-    /// When it ended.
+    /// When the run ended.
     pub at: Timestamp,
     /// The values of the job's parameters.
     pub with: Arguments,
-    /// The commit of its project from git. If it has several such projects, the ref that it was started with.
+    /// The commit of the release's Git project. If there are several Git projects, this is the ref with which the run was started.
     pub reference: Option<String>,
     /// The results of its steps. A machine that catches up needs those of steps on other nodes.
     pub(crate) results: BTreeMap<String, String>,
-    /// Its steps for the members. Later edits of the job and its actions are not released, and may never be.
+    /// A copy of the steps that run on the cluster's members. It is needed because later edits of the job and its actions are not
+    /// released, and may never be.
     pub(crate) steps: Vec<ReleasedStep>,
     /// Whether a rollback has brought it back. New hosts then get its recorded inputs.
     #[since(rscaler_model::level::RECORDS)]
@@ -94,7 +95,7 @@ pub struct Release {
 }
 
 impl Release {
-    /// Its values and its ref, each after a space.
+    /// Formats the release's values and its ref, each preceded by a space.
     fn values(&self) -> String {
         let values = self.with.iter().filter_map(|(name, value)| match value {
             Argument::Text(text) => Some(format!(" {name}={text}")),
@@ -108,7 +109,7 @@ impl Release {
         self.with == other.with && self.reference == other.reference && self.results == other.results
     }
 
-    /// The values with which its steps have run an action. `None` if none has.
+    /// Returns the values with which the release's steps have run an action. Returns `None` if no step has run it.
     pub fn values_for(&self, action: &Name) -> Option<&Arguments> {
         self.steps.iter().find(|step| step.name.as_ref() == Some(action)).map(|step| &step.with)
     }
@@ -149,7 +150,7 @@ pub(crate) struct ReleasedStep {
     pub(crate) on_rollback: Option<OnRollback>,
 }
 
-/// The most bytes of the actions that a release remembers.
+/// The actions that a release stores may take at most this many bytes.
 const STEPS_BYTES_MAX: usize = 2 * MIB;
 
 /// The unfinished runs of a job that release to a cluster. Oldest first.
@@ -163,12 +164,12 @@ pub fn open_runs<'a, 'c>(
 }
 
 impl State {
-    /// What the new machines of a cluster get, oldest first.
+    /// Returns the wanted releases of a cluster, oldest first. New machines get these.
     pub fn releases_of(&self, cluster: &Name) -> &[Release] {
         self.releases.by_cluster.get(cluster).map_or(&[], |releases| &releases.last)
     }
 
-    /// The cluster that will remember this run if it succeeds.
+    /// Returns the cluster that will record this run as a release if it succeeds.
     pub fn cluster_released_by<'a>(&self, run: &'a Run) -> Option<&'a Name> {
         let of_job = self.job_of(run.id).filter(|job| !job.choices.check)?;
         let is_catch_up = self.is_catch_up(self.first_run(run).id);
@@ -230,7 +231,7 @@ impl State {
         })
     }
 
-    /// Called when a run has ended.
+    /// Records the release that a run has made, if any. It is called when a run has ended.
     pub(crate) fn remember_release(&mut self, id: RunId) {
         let Some(run) = self.run(id).cloned() else { return };
         if run.job.is_some() {
@@ -317,7 +318,7 @@ impl State {
         Ok(())
     }
 
-    /// Refuses to finish a release on some nodes after the others have got a later one.
+    /// Refuses to finish a release on the remaining nodes if the other nodes already have a later release.
     pub(crate) fn check_not_superseded(&self, run: &Run) -> Result<(), Rejection> {
         let Some((cluster, job)) = self.cluster_released_by(run).zip(self.job_of(run.id)) else {
             return Ok(());
@@ -356,7 +357,7 @@ impl State {
         self.releases_of(cluster).iter().any(|release| release.job == *job && is_pinned(self, release))
     }
 
-    /// Whether a release has not finished its present step on a node. It would fail if that were deleted.
+    /// Returns the release whose current step is unfinished on a node. That release would fail if the node were deleted.
     pub(crate) fn release_at_work_on(&self, cluster: &Name, node: &Name) -> Option<RunId> {
         self.open_releases(cluster).find(|run| self.current_step_is_open_on(run, node)).map(|run| run.id)
     }

@@ -63,7 +63,8 @@ fn lagging(state: &State, cluster: &Name, host: &Name, has_open_run: bool) -> Op
     let wait = state.machine(host).and_then(|machine| state.step_wait(machine.run?));
     let installed = next.and_then(|release| row.releases.get(&release.job));
     let needs_drain = next.is_some_and(|release| difference::needs_drain(state, cluster, release));
-    // A restored cluster counts all hosts as listed, and can't change that yet.
+    // A restored cluster counts all hosts as listed, and can't update its balancers yet. So ignore the listing until its provider has
+    // answered.
     let is_listed = state.is_listed(cluster, host) && !state.awaits_provider(cluster);
     Some(LaggingHost {
         name: host.clone(),

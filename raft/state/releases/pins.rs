@@ -65,7 +65,8 @@ impl State {
         self.releases.pins.iter().flat_map(|(_, pins)| pins.projects.values())
     }
 
-    /// What a new run with these steps pins. A retry keeps the pins of the run that it repeats, as long as that has them.
+    /// Returns the files and projects that a new run with these steps pins. A retry keeps the pins of the run that it repeats, if that run
+    /// still has them.
     pub(crate) fn pins_for(
         &mut self,
         cause: &Cause,

@@ -7,7 +7,7 @@ use rscaler_command::{Rejection, StartJob};
 use rscaler_model::holds::StepWait;
 use rscaler_model::{Job, JobRun, Name, Overlap, ReleaseConflict, Run, RunId, RunStep, SourceKind};
 
-/// The unfinished runs that matter to the start of a job, oldest first.
+/// The unfinished runs that affect the start of a job, oldest first.
 #[derive(Default)]
 pub struct OpenRuns {
     /// The runs that the job's `overlap` applies to.
@@ -143,7 +143,7 @@ impl State {
         }
     }
 
-    /// Holds a step while an earlier run in its queue has not ended. Returns whether it has.
+    /// Holds a step while an earlier run in its queue has not ended. Returns whether the step was held.
     pub(crate) fn waits_for_job(&mut self, run: &Run, index: u32) -> bool {
         let Some(job) = self.earlier_job_of(run) else { return false };
         self.hold_run(run.id, index, StepWait::EarlierRun(job));

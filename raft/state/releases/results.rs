@@ -18,7 +18,7 @@ use crate::State;
 use crate::balancing::drains::was_absent;
 use crate::balancing::host::Unconfirmed;
 
-/// Called when any run has ended.
+/// Records the results of a release or of a catch-up run. It is called when any run has ended, and ignores all other runs.
 pub(super) fn record(state: &mut State, run: &Run) {
     let Some(job) = &run.job else { return };
     if state.is_catch_up(run.id) {
@@ -37,7 +37,7 @@ pub(super) fn record(state: &mut State, run: &Run) {
     {
         state.note_release(&host, &entry.release, false);
     }
-    // A host that is added during a rollback catches up with that very release.
+    // A host that is added during a rollback catches up with the release that the rollback restores.
     let early = (entry.outcome == RunState::Running).then(|| entry.release.clone());
     store(state, cluster, run, entry, &outcomes);
     for (host, got) in &outcomes {
@@ -247,7 +247,7 @@ fn status(
     }
     let has_reached_any = outcomes.values().any(|got| *got == Got::All);
     if run.state == RunState::Succeeded {
-        // A script may have skipped every host. To accept that would take them all out of service.
+        // A script may have skipped every host. Accepting such a release would take all hosts out of service.
         let has_missed_all = !has_reached_any && !state.missed_in(run).is_empty();
         return if has_missed_all { ReleaseStatus::Abandoned } else { ReleaseStatus::Accepted };
     }
@@ -279,7 +279,7 @@ fn is_veto(state: &State, run: &Run, step: &RunStep) -> bool {
     }
     let is_approved =
         step.approval.as_ref().is_none_or(|approval| matches!(approval.decision, Some((_, true))));
-    // The outcomes of the hosts cover these steps.
+    // The steps that run on hosts are judged by the outcomes of those hosts instead.
     let is_on_hosts = match run.rollout {
         Some(_) => {
             step.part != StepPart::Once && state.is_step_for_members(step)

@@ -14,9 +14,9 @@ use crate::release_source::is_rollback;
 use crate::runs::rollouts::last_host::is_serving;
 use crate::{Notice, State};
 
-/// A rollback stops once it has this many more failures on working hosts than successes.
+/// A rollback stops once its failures on working hosts exceed its successes by this number.
 const LEAD_OF_FAILURES_MAX: usize = 2;
-/// The most hosts that a run names as unconfirmed.
+/// A run lists at most this many hosts as unconfirmed.
 const NAMED_MAX: usize = 100;
 
 /// Whether a run is a rollback that has made its release the wanted one.
@@ -29,7 +29,7 @@ pub fn has_served_until_rollback(state: &State, run: &Run, host: &Name) -> bool 
     has_begun(state, run) && !was_absent(state, run.id, host)
 }
 
-/// The entry that an open rollback has got when it began.
+/// Returns the history entry that was created when an open rollback began.
 pub(super) fn entry_of(state: &State, cluster: &Name, run: RunId) -> Option<HistoryEntry> {
     let mut entries = history::stored_entries(state, cluster).rev();
     entries
@@ -132,7 +132,7 @@ fn note_broken_hosts(state: &mut State, run: &Run) {
     }
 }
 
-/// Whether a rollout stops at a `failed` host that is beyond its `max_failures`. A rollback stops only if it breaks working hosts.
+/// Returns whether a rollout stops because the host `failed` exceeds its `max_failures`. A rollback stops only if it breaks working hosts.
 pub(crate) fn stops_at(state: &State, run: &Run, failed: &Name) -> bool {
     let Some(rollout) = &run.rollout else { return true };
     if !is_rollback(run) {
@@ -141,7 +141,8 @@ pub(crate) fn stops_at(state: &State, run: &Run, failed: &Name) -> bool {
     if rollout.hosts.get(failed).is_some_and(|progress| progress.was_broken) {
         return false;
     }
-    // A script may fail for a reason of its host, such as a full disk. A version that is installed and does not work is at fault itself.
+    // A failed script may be the fault of its host, such as a full disk. But if the version is installed and does not work, the version is
+    // at fault.
     let step = &run.steps[run.current as usize];
     if step.state != StepState::Failed
         || !state.plan(&step.plan).is_some_and(|action| action.kind.works_on_nodes())

@@ -15,7 +15,7 @@ tables! {
         by_cluster: Table<Name, Releases> = Table::new(prefix::RELEASES),
         /// Past releases, by cluster and release number.
         history: Table<(Name, u64), HistoryEntry> = Table::sized(prefix::RELEASE_HISTORY, 256),
-        /// By the run of a release that is open or remembered.
+        /// The pinned and recorded inputs of each open or remembered release, by its run.
         pins: Table<RunId, Pins> = Table::new(prefix::PINS),
         /// Releases that an undo may bring back, by their runs.
         deleted: Table<RunId, DeletedRelease> = Table::sized(prefix::DELETED_RELEASES, 256),

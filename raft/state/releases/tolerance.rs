@@ -1,11 +1,11 @@
-//! The failures that neither stop nor undo a release.
+//! Decides which failures neither stop nor undo a release.
 
 use rscaler_model::{Name, OnFailure, Run, RunStep, SourceKind, When};
 
 use crate::State;
 use crate::balancing::drains::was_absent;
 
-/// The most hosts that are searched for one that answers.
+/// The search for a host that answers examines at most this many hosts.
 pub(super) const WITNESSES_MAX: usize = 256;
 
 /// Whether a release leaves a host out because it seems dead.
@@ -47,7 +47,7 @@ pub(super) fn is_silent_alone(state: &State, cluster: &Name, host: &Name) -> boo
             .any(|other| state.is_reached(other) && state.is_set_up(other) && state.cordon(other).is_none())
 }
 
-/// Called before a step drains its hosts.
+/// Records which hosts were already out of service. It is called before a step drains its hosts.
 pub(super) fn note_absent_hosts(state: &mut State, run: &Run, step: &RunStep) {
     let Some(cluster) = state.cluster_released_by(run) else { return };
     if !step.when.is_forward() || !state.is_step_for_members(step) {
@@ -95,7 +95,8 @@ pub(super) fn is_closing_message(state: &State, run: &Run, step: &RunStep) -> bo
 
 /// Whether a `later` step counts as work of the release, if the step that sends a `message` fails.
 fn is_work_after(state: &State, message: &RunStep, later: &RunStep) -> bool {
-    // If the failure skips a step, such as the end of a maintenance page, the steps with `when: failed` may have to stand in for it.
+    // If the failure skips a step, such as one that removes a maintenance page, the steps with `when: failed` may have to do its work
+    // instead.
     state.is_step_for_members(later)
         || message.on_failure == OnFailure::Stop
             && state.plan(&later.plan).is_some_and(|action| action.kind.works_on_nodes())

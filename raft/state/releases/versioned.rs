@@ -19,7 +19,7 @@ crate::versioned_rules! {
         results::record(state, run);
         deviations::note(state, run);
     };
-    // The planner begins the runs.
+    // This does nothing at the current feature level, because the planner begins the catch-up runs.
     fn each_second(state: &mut State) = |_| ();
     fn catch_up(state: &mut State, host: &Name, cluster: &Name, may_begin: bool) -> CatchUp
         = |state, host, cluster, _| catch_up::progress(state, host, cluster);

@@ -12,7 +12,7 @@ use rscaler_model::{
 };
 
 const VALUES_BYTES_MAX: usize = 200;
-/// The most runs in a chain of retries that are examined.
+/// At most this many runs of a chain of retries are examined.
 const RETRIES_MAX: usize = 32;
 
 /// What a run has done to a node that its steps choose.
@@ -20,9 +20,9 @@ const RETRIES_MAX: usize = 32;
 pub(super) enum Got {
     All,
     Part,
-    /// No step has begun there.
+    /// No step has begun on the node.
     Nothing,
-    /// It could not be reached, or was left out.
+    /// The node could not be reached, or was left out.
     Excused,
 }
 
@@ -108,7 +108,7 @@ impl State {
         }
     }
 
-    /// The same as [`State::outcomes`] for a run that has gone host by host.
+    /// Like [`State::outcomes`], for a run that is a rollout.
     pub(super) fn outcomes_of_rollout(
         &self,
         cluster: &Name,
@@ -134,7 +134,7 @@ impl State {
         outcomes
     }
 
-    /// What a run and those that it repeats have done to the nodes that are set up.
+    /// Returns the outcome on each node that is set up, for a run together with the earlier runs that it retries.
     pub(super) fn outcomes(
         &self,
         cluster: &Name,

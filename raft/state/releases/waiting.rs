@@ -18,7 +18,7 @@ fn is_at_work(state: &State, run: &Run) -> bool {
     !run.is_paused && !needs_host && !only_waits(state, run)
 }
 
-/// Whether a run has begun its work on a host. In a rollout, a turn that still awaits its approval does not count.
+/// Returns whether a run has begun its work on a host. In a rollout, a batch that still awaits its approval does not count.
 pub(super) fn is_changing(state: &State, run: &Run, host: &Name) -> bool {
     let Some(rollout) = &run.rollout else { return state.has_worked_on(run, run.steps.len() as u32, host) };
     let Some(progress) = rollout.hosts.get(host) else { return false };
@@ -39,8 +39,8 @@ fn is_left_out(run: &Run, host: &Name) -> bool {
     run.left_out.iter().any(|left_out| left_out.node == *host)
 }
 
-/// Whether a run waits for an `other` one, which `is_ahead` in its queue or not. A rollback passes the releases of other jobs that
-/// only wait, and these then wait for it.
+/// Returns whether a run waits for the `other` run. `is_ahead` says whether `other` is earlier in the queue. A rollback overtakes the
+/// releases of other jobs that are only waiting, and those then wait for the rollback.
 pub(crate) fn waits_for_run(state: &State, run: &Run, other: &Run, is_ahead: bool) -> bool {
     let is_same_job = run.job.as_ref().map(|job| &job.name) == other.job.as_ref().map(|job| &job.name);
     if is_same_job || run.scope.cluster != other.scope.cluster {

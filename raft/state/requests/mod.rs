@@ -49,7 +49,7 @@ enum Pool {
 /// Indexes that are derived from the remembered outcomes.
 #[derive(Default)]
 pub(super) struct DedupIndex {
-    /// By when each outcome is deleted.
+    /// The requests, ordered by the time at which their outcomes are deleted.
     expiry: BTreeSet<(Elapsed, RequestId)>,
     shares: BTreeMap<(Pool, Actor), Share>,
     bytes: BTreeMap<Pool, u64>,
@@ -59,7 +59,7 @@ pub(super) struct DedupIndex {
 #[derive(Default)]
 struct Share {
     bytes: u64,
-    /// Oldest first.
+    /// The requests whose outcomes are remembered, oldest first.
     kept: BTreeSet<(Elapsed, RequestId)>,
 }
 
@@ -81,7 +81,7 @@ impl Pool {
         }
     }
 
-    /// For how long an outcome is remembered, and for how long at least, if the share is full.
+    /// Returns how long an outcome is normally remembered, and the minimum time that applies if the share is full.
     fn kept_for(self) -> (Duration, Duration) {
         match self {
             Pool::Keyed => (Duration::from_secs(24 * 3600), Duration::from_secs(600)),
@@ -96,8 +96,8 @@ fn size(remembered: &CachedOutcome) -> u64 {
 }
 
 impl State {
-    /// Refuses a request with the `Idempotency-Key` of an earlier one that asked for something else: the outcome of that one
-    /// would be a wrong answer.
+    /// Refuses a request that reuses the `Idempotency-Key` of a different request. The stored outcome of the earlier request would be a
+    /// wrong answer.
     pub(super) fn check_key_reuse(&self, request: RequestId) -> Result<(), Rejection> {
         if request.is_passing() || self.requests.by_id.range(request.of_the_same_name()).next().is_none() {
             return Ok(());
@@ -142,7 +142,7 @@ impl State {
                         ),
                     ))
                 }
-                // Peers name only a few requests, to begin a control plane and to admit peers. These always find room.
+                // Peers send only a few requests with a key: to found a control plane and to admit peers. These are never refused.
                 Actor::Peer(_) | Actor::System => Ok(()),
             };
         }

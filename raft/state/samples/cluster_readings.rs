@@ -1,4 +1,4 @@
-//! Counters that are read once for a cluster: why they fail, and their series when the cluster is deleted.
+//! Handles counters that are read once for a whole cluster. It stores why they fail, and deletes their series when the cluster is deleted.
 
 use crate::State;
 use crate::history::NewFact;
@@ -6,7 +6,7 @@ use crate::text::shorten;
 use rscaler_command::{Outcome, Reply};
 use rscaler_model::{Actor, FactDetail, FactType, Kind, Name, cluster_place};
 
-/// The most failures that are kept. Further ones are only in the logs of peers.
+/// At most this many failures are stored. Further failures appear only in the logs of peers.
 const FAILURES_MAX: usize = 4096;
 
 /// The counter of the series that record the size of each scaled cluster, and what its rules measure.
@@ -52,7 +52,7 @@ impl State {
         self.samples.failing_readings.get(&(counter.clone(), cluster.clone())).map(|why| why.as_str())
     }
 
-    /// The counter, the cluster and the reason of all such failures.
+    /// Returns the counter, the cluster and the reason of each failed reading for a cluster.
     pub fn cluster_reading_failures(&self) -> impl Iterator<Item = (&Name, &Name, &str)> {
         self.samples.failing_readings.iter().map(|((counter, cluster), why)| (counter, cluster, why.as_str()))
     }

@@ -15,7 +15,7 @@ use crate::{State, limits};
 use rscaler_model::{FormerNode, Kind, Name, Node, Object, SeriesId, SeriesKey, Timestamp};
 use rscaler_series::split_former;
 
-/// The most series that one tick renames, and the most that it evicts. Takes about 5 ms.
+/// One tick renames at most this many series, and evicts at most as many. That takes about 5 ms.
 const SERIES_MAX: usize = if cfg!(test) { 16 } else { 1_024 };
 
 /// The keys of former nodes by cluster, in the order in which they have left it.
@@ -98,13 +98,13 @@ impl State {
         }
     }
 
-    /// Called once, after the state was loaded.
+    /// Rebuilds the indexes of former nodes. It is called once, after the state was loaded.
     pub(crate) fn index_former_nodes(&mut self) {
         let all: Vec<_> = self.samples.former_nodes.iter().map(|(_, former)| Arc::clone(former)).collect();
         all.iter().for_each(|former| self.index_former_node(former));
     }
 
-    /// The work of a tick: renames some series, and removes the oldest former ones if room is short.
+    /// Renames some series, and removes the oldest series of former nodes if space is short. Each tick calls this.
     pub(crate) fn maintain_former_nodes(&mut self) {
         self.series.rename_some(SERIES_MAX);
         self.return_some_series();
@@ -117,7 +117,7 @@ impl State {
         }
     }
 
-    /// Brings the rows up to date with what has happened to former series. Every entry ends with this.
+    /// Updates the rows of former nodes after their series have changed. It is called at the end of every log entry.
     pub(crate) fn settle_former_nodes(&mut self) {
         let changes = self.series.take_former_changes();
         self.forget_readers(&changes.renamed);

@@ -42,7 +42,7 @@ use rscaler_series::{At, Owner, PREFETCHED, QuotaExceeded, SeriesId, SeriesKey, 
 const REASON_BYTES_MAX: usize = 512;
 /// The longest name of an instance, in bytes.
 const INSTANCE_BYTES_MAX: usize = 200;
-/// How often the status of a counter notes again that a quota is full.
+/// While a quota is full, the status of a counter records this again at this interval.
 const FULL_REPORT_INTERVAL: Duration = Duration::from_secs(60);
 /// How often the control plane begins to look for old samples to delete.
 const EXPIRE_INTERVAL: Duration = Duration::from_secs(10);
@@ -108,7 +108,7 @@ impl State {
                 RowSeries::Known(id) => Some(id),
                 RowSeries::New(position) => known.get(position as usize).copied().flatten(),
             };
-            // No series has this id: the store refuses the sample and counts it as one of an unknown series.
+            // Use an id that no series has, so that the store refuses the sample and counts it as a sample of an unknown series.
             let id = id.unwrap_or(SeriesId(u32::MAX));
             if batch.source == SampleSource::Backlog {
                 let late = self.take_late(at, id, &batch.rows[position..]);
@@ -198,7 +198,7 @@ impl State {
         is_end
     }
 
-    /// Ends what triggers have tracked of the series that are gone, and have not come back since.
+    /// Ends the trigger tracking of the series that have ended and have had no sample since.
     fn end_gone_series(&mut self, ends: &[(SeriesId, f64)]) {
         let mut gone = Vec::new();
         for &(id, marker) in ends {
@@ -403,7 +403,7 @@ impl State {
         }
     }
 
-    /// Whether the last reading of one of its counters could not reach a node, or log in.
+    /// Returns whether the last reading of any counter of a node has failed to connect or to log in.
     pub fn has_unreachable_check(&self, node: &Name) -> bool {
         self.checks_of(node).any(|(_, status)| is_unreachable(status.failure.as_ref()))
     }
@@ -490,7 +490,7 @@ fn deleted_counters(state: &State) -> Vec<Arc<str>> {
     deleted.cloned().collect()
 }
 
-/// Whether the counter exists, or the trigger if it is the counter of a trigger.
+/// Returns whether the counter exists. For the counter that belongs to a trigger, returns whether the trigger exists.
 fn counter_exists(state: &State, counter: &str) -> bool {
     match trigger_of_counter(counter) {
         Some(trigger) => state.object(Kind::Trigger, &trigger).is_some(),

@@ -12,13 +12,13 @@ use rscaler_model::{
 };
 use rscaler_series::At;
 
-/// The most series in one row of the deletion queue. Each entry deletes one row, which takes about 5 ms.
+/// One row of the deletion queue holds at most this many series. Each log entry deletes the series of one row, which takes about 5 ms.
 const PART: usize = if cfg!(test) { 16 } else { 1_024 };
-/// The most rows that wait: enough for all series.
+/// The deletion queue has at most this many rows, which is enough for all series.
 const PARTS_MAX: usize = (2 << 20) / PART;
 /// How many bytes of the description the event keeps.
 const WHAT_BYTES_MAX: usize = 512;
-/// The most series that one entry reads to find the host and the cluster for its event.
+/// One log entry reads at most this many series to find the host and the cluster for its event.
 const INSPECTED_MAX: usize = 32 * PART;
 
 impl State {
@@ -44,7 +44,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// The host and the cluster of these series, each only if all series have the same.
+    /// Returns the host that all these series have in common, and the cluster that they have in common. Each is `None` if they differ.
     fn common_place(&self, series: &[SeriesId]) -> (Option<Name>, Option<Name>) {
         if series.len() > INSPECTED_MAX {
             return (None, None);
@@ -64,7 +64,7 @@ impl State {
         (host, cluster)
     }
 
-    /// `place` is the [`SeriesKey::node`] of a series: a host, a former host or a cluster.
+    /// Returns the host and the cluster of `place`, which is the [`SeriesKey::node`] of a series: a host, a former host or a cluster.
     fn host_and_cluster_at(&self, place: &str) -> (Option<Name>, Option<Name>) {
         if let Some(cluster) = cluster_of_place(place) {
             return (None, Name::new(cluster).ok());

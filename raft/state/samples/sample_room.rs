@@ -1,4 +1,4 @@
-//! The room for samples: the limit on their disk space, and what was deleted before its time for lack of room.
+//! Limits the disk space of samples, and records what was deleted early for lack of space.
 
 use std::time::Duration;
 
@@ -14,7 +14,8 @@ use rscaler_series::{Retention, Rules, SERIES_MAX, SERIES_PER_NODE};
 /// The limit never deletes samples that are younger than this.
 const ALWAYS_KEPT: Duration = Duration::from_secs(3600);
 
-/// The only row of its table. It is absent until it differs from its default, so that older peers can read the state.
+/// The limit on the disk space of samples, and what was deleted for lack of space. This is the only row of its table. It is not stored
+/// until it differs from its default, so that older peers can read the state.
 #[stored(fields = 6)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct SampleRoom {
@@ -22,9 +23,9 @@ pub struct SampleRoom {
     pub keep_bytes: Option<u64>,
     /// The limit has deleted the samples before this time. Forgotten when the limit is raised.
     pub(crate) cut_before: Option<Timestamp>,
-    /// How many series that had ended, as those of former nodes have, were deleted to make room for others.
+    /// How many ended series, such as those of former nodes, were evicted to make room for other series.
     pub given_way: u64,
-    /// When the last of them was deleted.
+    /// When the last such series was evicted.
     pub given_way_at: Option<Timestamp>,
     /// When an event last reported a cut, and when one last reported evicted series. Both happen continuously, so each is reported once a
     /// day.
@@ -76,7 +77,8 @@ impl State {
         versioned::pass_on_settings(self);
     }
 
-    /// What [`rscaler_command::Command::CutSamples`] would make of this time. `None` if it would delete nothing more.
+    /// Returns the time before which [`rscaler_command::Command::CutSamples`] would really delete samples if it were given `before`.
+    /// Returns `None` if it would delete nothing more.
     pub fn effective_cut(&self, before: Timestamp) -> Option<Timestamp> {
         // Use the retention clock, which does not follow a clock jump at once. Round down to whole minutes, so that the result seldom
         // changes.
@@ -144,7 +146,7 @@ pub(super) fn pass_on_settings(state: &mut State) {
     state.series.limit_live_series(total, per_node);
 }
 
-/// The rules that hold with these settings.
+/// Returns the rules of the series store that follow from these settings.
 pub(super) fn series_rules(
     state: &State,
     Retention { raw, five_minutes, hour }: Retention,

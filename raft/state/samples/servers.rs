@@ -1,7 +1,7 @@
-//! The servers that a counter has read on a node, and what people have said about them.
+//! The servers that a counter has read on a node, and the entries that people have configured for them.
 //!
-//! A reading stores one series of [`STATUS`] for each server. So every peer knows them, also after a failover, and PromQL can
-//! put a server's own reason into its alert.
+//! A reading stores one series of [`STATUS`] for each server. So every peer knows the servers, also after a failover, and PromQL can put a
+//! server's own reason into its alert.
 
 use rscaler_model::{Cluster, CounterSource, Kind, Name, NamedServer, SeriesId, Value};
 use rscaler_series::KeyRef;
@@ -10,22 +10,22 @@ use crate::State;
 
 /// The metric with the labels `server`, `state`, `reason` and `grant`.
 pub const STATUS: &str = "rscaler_service_status";
-/// The metric in which a script remembers the servers that it will miss.
+/// The metric in which a script remembers servers, so that it can report them as missing later.
 pub const REMEMBERED: &str = "service_info";
 /// The variable in which a script gets the named servers. Only a script that reads it reports each of its servers.
 pub const NAMED: &str = "RSCALER_SERVERS";
 const PACK: &str = "pack";
 
-/// How the last reading of a server has gone.
+/// The result of the last reading of a server.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Health {
     /// It has stopped, or does not answer.
     Down,
-    /// It runs, but nothing says that it works.
+    /// The server runs, but no reading shows that it works.
     Unreadable,
     /// It works, but some of its metrics are missing.
     Partial,
-    /// It can't be read, and nobody has asked for that. This fails no check.
+    /// The server was found but can't be read, and nobody has asked to read it. This fails no check.
     Found,
     /// It works.
     Up,
@@ -61,11 +61,11 @@ impl Health {
 pub struct Server {
     /// The name that distinguishes it from the other servers of its pack on its host.
     pub name: String,
-    /// How its reading has gone.
+    /// The result of the server's reading.
     pub health: Health,
     /// Explains the health in words for people. Empty if the server is up.
     pub reason: String,
-    /// The login for which its pack's grant would make it readable. Empty if that would not help.
+    /// The login that could read the server if it got the pack's grant. It is empty if a grant would not help.
     pub grant: String,
 }
 
@@ -89,7 +89,7 @@ fn server_in(state: &State, series: SeriesId) -> Option<Server> {
     })
 }
 
-/// Whether the last reading has succeeded, and has neither seen nor missed a server.
+/// Returns whether the last reading has succeeded, and reports this server neither as present nor as missing.
 pub(crate) fn has_left(state: &State, node: &Name, counter: &Name, server: &str) -> bool {
     let Some((_, check)) = state.checks_of(node).find(|(of, _)| *of == counter) else { return false };
     let has_succeeded = check.failure.as_ref().is_none_or(|(kind, _)| kind.has_samples());
@@ -116,7 +116,8 @@ pub fn last_series(state: &State, node: &Name, counter: &Name, metric: &str) -> 
     let ups = of_metric(state, node.as_str(), counter, "up");
     match ups.into_iter().find(|id| store.latest(*id).is_some_and(|(_, up)| up == 0.0)) {
         Some(up) if found.iter().all(|id| store.live_at(*id).is_none()) => {
-            // The first of the failed readings has ended them all at once, unless a good reading had done that before.
+            // The first failed reading has ended all these series at the same time, except those that a successful reading had ended
+            // earlier.
             let ended = |id: SeriesId| store.latest(id).map(|(at, _)| at);
             let last = found.iter().copied().filter_map(ended).max();
             let was_good = |at: &i64| store.window(up, at - 1, at + 1).iter().any(|(_, value)| *value != 0.0);
@@ -180,7 +181,7 @@ fn is_overridden(entry: &NamedServer, all: &[&NamedServer]) -> bool {
             .any(|other| other.node.is_some() && other.pack == entry.pack && other.server == entry.server)
 }
 
-/// Those of [`named_on`] that are for one counter.
+/// Returns the entries of [`named_on`] that are for one counter.
 pub fn named_for<'a>(state: &'a State, node: &Name, counter: &Name) -> Vec<&'a NamedServer> {
     let mut named = named_on(state, node);
     let pack = pack_of(state, counter);
@@ -188,7 +189,8 @@ pub fn named_for<'a>(state: &'a State, node: &Name, counter: &Name) -> Vec<&'a N
     named
 }
 
-/// Whether one of these entries ignores a server, or its whole pack. With `None`, only the latter counts.
+/// Returns whether one of these entries ignores a server or its whole pack. If `server` is `None`, only an entry for the whole pack
+/// counts.
 pub fn is_ignored(named: &[&NamedServer], server: Option<&str>) -> bool {
     named
         .iter()

@@ -1,7 +1,7 @@
-//! Remembers since when SSH to a host fails, and which of its other checks have outlived that.
+//! Remembers since when SSH to a host fails, and which of the host's other checks still worked after that.
 //!
-//! If a host dies, all its checks fail together. A site that still answers without SSH shows that the host lives, so its
-//! later failure has another cause.
+//! If a host dies, all its checks fail together. A site that still answers without SSH shows that the host lives, so its later failure has
+//! another cause.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -23,7 +23,7 @@ pub(crate) struct SshOutage {
     pub(crate) survivors: BTreeSet<Name>,
 }
 
-/// Called after the status of a check was stored. `before` is its earlier status.
+/// Updates the SSH outage of a host after the status of a check was stored. `before` is the check's earlier status.
 pub(super) fn note_check(
     state: &mut State,
     node: &Name,

@@ -16,12 +16,12 @@ tables! {
         checks: Table<(Name, Name), CheckStatus> = Table::new(prefix::CHECKS),
         /// Nodes that were removed or have moved and still have samples, by name and the number of their departure.
         former_nodes: Table<(Name, u64), FormerNode> = Table::sized(prefix::FORMER_NODES, 256),
-        /// Nodes whose departure was undone, with the numbers of the former nodes whose series they have not all got back yet.
+        /// The nodes whose departure was undone, each with the numbers of the former nodes that still hold some of its series.
         returning: Table<Name, Vec<u64>> = Table::new(prefix::RETURNING_SAMPLES),
         /// Series that wait to be deleted, in parts.
         deletions: Table<u64, Vec<SeriesId>> = Table::new(prefix::SAMPLE_DELETIONS),
         room: Table<(), SampleRoom> = Table::new(prefix::SAMPLE_ROOM),
-        /// By counter and metric.
+        /// The descriptions of metrics, by counter and metric.
         metadata: Table<(Name, String), MetricMetadata> = Table::sized(prefix::METADATA, 384),
         /// Why counters that are read once for a cluster fail, by counter and cluster.
         failing_readings: Table<(Name, Name), String> = Table::new(prefix::FAILING_READINGS),

@@ -74,7 +74,7 @@ impl State {
         gate
     }
 
-    /// When the steps before this one had ended.
+    /// Returns when the steps before the one at `index` ended.
     fn due_since(&self, run: &Run, index: u32) -> Timestamp {
         let tasks =
             run.steps[..index as usize].iter().rev().find(|step| step.tasks.count > 0).map(|step| step.tasks);

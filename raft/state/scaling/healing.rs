@@ -17,7 +17,7 @@ use rscaler_model::{
 pub(super) const TAKEN_BACK: &str = "its provider takes it back";
 
 impl State {
-    /// Whether the checks of a node show that it answers.
+    /// Returns whether the checks of a node show that it answers.
     pub fn is_reached(&self, node: &Name) -> bool {
         !self.has_unreachable_check(node)
             && self.checks_of(node).any(|(_, check)| is_answer(check.failure.as_ref().map(|(kind, _)| *kind)))

@@ -1,4 +1,4 @@
-//! The [`MachineFacts`], and the reports and findings that need them.
+//! Stores the [`MachineFacts`] of machines, and applies the reports and findings that need them.
 
 use std::sync::Arc;
 

@@ -23,18 +23,18 @@ pub struct ClusterSize {
     pub serving: u32,
     /// Machines that are being launched or set up.
     pub coming: u32,
-    /// The part of `coming` that will leave again, because the machines that they were to replace stay.
+    /// How many of the `coming` machines will be removed again, because the machines that they should replace are staying.
     pub surplus: u32,
     /// Machines that are still in service, but are marked for replacement.
     pub replaced: u32,
     /// Machines that are being removed.
     pub leaving: u32,
-    /// The part of `leaving` whose removal has failed, or that a failing balancer still knows.
+    /// How many of the `leaving` machines have had a failed removal, or are still listed by a failing balancer.
     pub stuck: u32,
 }
 
 impl ClusterSize {
-    /// The nodes that the cluster has, or will have soon.
+    /// Returns how many nodes the cluster has, or will have soon.
     pub fn staying(self) -> u32 {
         self.serving + self.coming - self.surplus
     }
@@ -239,7 +239,7 @@ impl State {
                 return true;
             }
             MachineReport::Ordering { token, zones, missed } => {
-                // A machine that was made is given up only if the provider has ended it before it ever ran.
+                // A machine that was launched is given up only if the provider has terminated it before it ever ran.
                 let is_unmade = machine.instance.is_none() || *missed == Some(OrderMiss::Capacity);
                 if stage > MachineStage::Requested || !is_unmade || zones.len() > MachineFacts::LIST_MAX {
                     return false;
@@ -377,7 +377,7 @@ impl State {
         self.record(Actor::System, fact);
     }
 
-    /// Called when a run has ended: its machines are in service, or have to be removed.
+    /// Releases the machines of a run that has ended. Each of them is then either in service, or has to be removed.
     pub(crate) fn leave_machines(&mut self, run: RunId) {
         let nodes = self.scaling.machines_in.get(&run).cloned().unwrap_or_default();
         if nodes.is_empty() {

@@ -95,7 +95,7 @@ impl State {
         (scale::decide_with(situation, &loads, self.level_in_log()), loads)
     }
 
-    /// Returns the load history of each target rule of a cluster, updated with the readings of this situation.
+    /// Returns the load history of each target rule of a cluster, updated with the readings in `situation`.
     fn loads_in(&self, situation: &Situation<'_>) -> Vec<Option<Load>> {
         scale::observe(
             situation,
@@ -191,7 +191,8 @@ impl State {
         self.reach_size(policy)
     }
 
-    /// Returns whether any run has begun.
+    /// Does nothing in a dry run. Otherwise it applies the versioned rule that brings a cluster to its desired size, and returns whether
+    /// any run has begun.
     fn reach_size(&mut self, policy: &ScalingPolicy) -> bool {
         !policy.dry_run && versioned::meet(self, &policy.cluster, policy)
     }

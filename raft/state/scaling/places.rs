@@ -194,7 +194,8 @@ impl State {
     ) -> Result<Vec<Name>, Rejection> {
         let is_own = matches!(cause, Cause::Scaling { .. });
         if remove.part == RemovePart::Terminate {
-            // Only the control plane itself plans this part alone. If a person repeats its run, the node may be another one.
+            // Only the control plane itself plans this part of a removal alone. If a person repeats such a run, the name may belong to
+            // another node by then.
             return match target {
                 Target::Named(node) if is_own => Ok(vec![node.clone()]),
                 _ => Err(Rejection::conflict("the control plane repeats this itself if that is necessary")),
@@ -251,7 +252,7 @@ impl State {
             });
         };
         if is_own && self.machine_facts(node).is_some_and(|facts| facts.unfinished.is_some()) {
-            // It was allowed to leave before, and its removal is repeated.
+            // The node was allowed to leave earlier, and this only repeats its removal.
             return Ok(());
         }
         if machine.stage != MachineStage::InService || places.leaving.contains(node) {
@@ -304,7 +305,7 @@ impl State {
     }
 }
 
-/// The same action with another kind.
+/// Returns a copy of the action with another `kind`.
 fn with_kind(action: &Action, kind: ActionKind) -> Arc<Action> {
     Arc::new(Action { kind, ..action.clone() })
 }

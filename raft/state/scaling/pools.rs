@@ -9,7 +9,7 @@ use rscaler_model::{
 };
 
 impl State {
-    /// The host of a pool that a machine has got.
+    /// Returns the standby host that a pool has assigned to this node's machine.
     pub fn standby_host(&self, node: &Name) -> Option<&String> {
         self.machine_profile_of(self.machine(node)?).filter(|profile| profile.is_pool())?;
         self.machine_facts(node)?.choice.as_ref()?.subnet.as_ref()

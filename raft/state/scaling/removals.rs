@@ -17,7 +17,7 @@ use rscaler_util::backoff;
 /// The pause before a failed removal is repeated. It doubles each time.
 pub(super) const REMOVAL_PAUSE: Duration = Duration::from_secs(10);
 const REMOVAL_PAUSE_MAX: Duration = Duration::from_secs(900);
-/// The most removals that one tick begins.
+/// One tick begins at most this many removals.
 const REMOVALS_MAX: usize = 100;
 /// How many removed nodes of a cluster are remembered.
 const REMEMBERED_MAX: usize = 500;
@@ -157,7 +157,7 @@ impl State {
         self.begin_removal(node, RemovePart::Terminate, WHY)
     }
 
-    /// Begins a run that removes the machine of a node, from this part on.
+    /// Begins a run that removes the machine of a node, starting with `part` of the removal.
     pub(crate) fn begin_removal(&mut self, node: &Name, part: RemovePart, why: &str) -> Option<RunId> {
         let policy = self.policy_of(&self.machine(node)?.cluster);
         let named = policy.and_then(|(_, policy)| policy.remove.clone());

@@ -33,7 +33,8 @@ impl State {
                 && machine.stage == MachineStage::InService
                 && self.cordon(node).is_none()
         });
-        // A counter that no old machine has, such as one that is pushed for another node, says nothing about the new ones.
+        // Ignore a counter that no old machine has, such as one that is pushed for another node. Its absence says nothing about the new
+        // machines.
         let old = self.left_to_renew(cluster);
         let readings = self.fresh_readings(cluster);
         let rules = policy.rules.iter().enumerate();

@@ -12,9 +12,9 @@ use rscaler_model::{
 };
 use rscaler_series::{At, KeyRef};
 
-/// The instance of the series with the number of nodes in service.
+/// The instance name of the series that records the number of nodes in service.
 pub const ACTUAL: &str = "actual";
-/// The instance of the series with the number of nodes that the cluster should have.
+/// The instance name of the series that records the desired number of nodes.
 pub const DESIRED: &str = "desired";
 const EVERY_MS: i64 = 10_000;
 
@@ -23,7 +23,7 @@ pub fn scaling_place(cluster: &Name) -> String {
     rscaler_model::cluster_place(cluster.as_str())
 }
 
-/// The instance of the series with what a rule measures, such as `avg(load1)` or `max(queue{mail})`.
+/// Returns the instance name of the series that records a rule's measure, such as `avg(load1)` or `max(queue{mail})`.
 pub fn measure_instance(measure: &ScalingMeasure) -> String {
     let counter = measure.source.title();
     let aggregate = measure.aggregate.as_str();
@@ -50,7 +50,7 @@ pub fn recorded_measure(
     Some((state.instance_of_rule(&policy.rules, position)?, since))
 }
 
-/// [`rscaler_model::Scaling::measured_since`] after an edit of a policy.
+/// Computes the new [`rscaler_model::Scaling::measured_since`] after an edit of a policy.
 pub(super) fn measured_since(state: &State, before: &Object, after: &ScalingPolicy) -> Option<Timestamp> {
     let old = before.spec.get::<ScalingPolicy>()?;
     let old_measures = old.rules.iter().filter_map(ScalingRule::measure);
@@ -82,7 +82,7 @@ impl State {
         }
     }
 
-    /// What there is to record about a cluster, by the instance of its series. Rules may share a measure.
+    /// Returns the values to record for a cluster, by the instance name of their series. Several rules may share a measure.
     fn scaling_readings(&self, cluster: &Name) -> BTreeMap<String, f64> {
         let (Some((_, policy)), Some(row)) = (self.policy_of(cluster), self.scaling.clusters.get(cluster))
         else {

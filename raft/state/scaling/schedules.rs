@@ -99,7 +99,8 @@ impl State {
     }
 }
 
-/// Called before a person's size replaces `row.desired`. A second hold keeps the size from before the first.
+/// Returns the size that the cluster has without a hold. It is called before a person's size replaces `row.desired`. A second hold keeps
+/// the size from before the first hold.
 pub(super) fn size_without_hold(_: &State, row: &Scaling) -> Option<u32> {
     row.hold?;
     row.size_without_hold.or(Some(row.desired))

@@ -11,7 +11,7 @@ use crate::balancing::verdict;
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// The host that a `remove-node` step without a host removes. `without` are those that its run has chosen already.
+/// Chooses the host to remove for a `remove-node` step that names no host. `without` has the hosts that the run has already chosen.
 pub(super) fn choose(
     state: &State,
     cluster: &Name,

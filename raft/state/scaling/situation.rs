@@ -1,4 +1,4 @@
-//! What the decision for a cluster is based on: its nodes, and what the rules measure on them.
+//! Collects the input of a scaling decision: the nodes of a cluster, and what the rules measure on them.
 
 use super::readings::Values;
 use super::versioned;
@@ -16,9 +16,9 @@ use rscaler_series::VALUE_MAX;
 /// Where a rule finds its values.
 #[derive(Clone, Copy)]
 pub(super) enum Source<'a> {
-    /// In the samples of its counter.
+    /// The rule reads the samples of its counter.
     Counter,
-    /// In the results of this expression, if there are fresh ones.
+    /// The rule reads the results of this expression, if there are fresh ones.
     Expression(&'a str, Option<&'a Values>),
 }
 
@@ -157,7 +157,7 @@ impl State {
         }
     }
 
-    /// The nodes whose samples count.
+    /// Returns the members that are past their warm-up. Only their samples count for the rules.
     fn warm_nodes<'a>(&'a self, policy: &'a ScalingPolicy) -> Vec<&'a Name> {
         self.members_of(&policy.cluster).into_iter().filter(|node| self.is_warm(node, policy)).collect()
     }
@@ -207,7 +207,7 @@ impl State {
             && self.is_unmeasured(id)
     }
 
-    /// The time of the oldest sample that counts.
+    /// Returns the time of the oldest sample that is used for a measure.
     fn sampled_at(&self, measure: &ScalingMeasure, cluster: &Name, nodes: &[&Name]) -> Option<Timestamp> {
         let whole = cluster_place(cluster.as_str());
         let places = nodes.iter().map(|node| node.as_str()).chain([whole.as_str()]);
@@ -234,7 +234,7 @@ impl State {
         !self.is_protected(node) && self.is_capacity(node) && !self.is_busy(cluster, node)
     }
 
-    /// The value of the whole cluster, unless its nodes have values.
+    /// Returns the value of a measure for the whole cluster, unless the measure has values for single nodes.
     pub(super) fn read_whole(
         &self,
         cluster: &Name,

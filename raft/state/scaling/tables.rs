@@ -17,7 +17,7 @@ use crate::macros::tables::tables;
 use crate::storage::prefix;
 use crate::storage::table::Table;
 
-/// How a machine is encoded: its fields with the mark `old_form` have their tags here.
+/// The stored form of a machine. The machine's fields that are marked `old_form` have their encoding tags here.
 #[stored(fields = 1)]
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct MachineRow {
@@ -62,7 +62,7 @@ tables! {
         machines_of: BTreeMap<Name, BTreeSet<Name>>,
         /// Nodes whose machine a run makes or removes.
         machines_in: BTreeMap<RunId, BTreeSet<Name>>,
-        /// Nodes whose machine is to be removed by a further run, and from when on.
+        /// The nodes whose machine another run has to remove, each with the earliest time for that run.
         removals: BTreeSet<(Elapsed, Name)>,
         /// The scaling policy of each cluster.
         policies: BTreeMap<Name, Name>,
@@ -84,7 +84,7 @@ impl Tables {
         None
     }
 
-    /// `is_in_row` is false as long as the facts are stored in a table of their own.
+    /// Stores the facts of a machine. `is_in_row` is false as long as the facts are stored in a table of their own.
     pub(crate) fn set_facts(&mut self, node: &Name, facts: Arc<MachineFacts>, is_in_row: bool) {
         if let Some(row) = self.machines.get_mut(node) {
             row.facts = is_in_row.then(|| Arc::clone(&facts));
@@ -92,7 +92,8 @@ impl Tables {
         }
     }
 
-    /// Gives each loaded machine the fields that are not in its own bytes. `apart` finds the facts that are not in its row.
+    /// Fills in the fields of each loaded machine that are stored outside its own encoding. `apart` finds the facts that are not in the
+    /// machine's row.
     pub(crate) fn join_machines(&mut self, apart: &dyn Fn(&Name) -> Option<Arc<MachineFacts>>) {
         for node in Vec::from_iter(self.machines.iter().map(|(node, _)| node.clone())) {
             self.machines.complete(&node, |row| {

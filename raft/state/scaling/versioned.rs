@@ -13,7 +13,7 @@ use rscaler_model::{Choose, Load, Machine, Name, Object, Run, Scaling, ScalingPo
 crate::versioned_rules! {
     fn is_planned(state: &State, cluster: &Name) -> bool = needs_planner;
     fn scale(state: &mut State, cluster: &Name) -> bool = State::follow_policy;
-    // The planner begins the runs.
+    // This does nothing at the current feature level, because the planner begins the runs that add and remove hosts.
     fn meet(state: &mut State, cluster: &Name, policy: &ScalingPolicy) -> bool = |_, _, _| false;
     fn judge_health(state: &mut State, readings: &PolicyReadings, results: &Values) = wake_planner;
     fn keep_machines(state: &mut State, cluster: &Name, hosts: &[Name]) = unmark;

@@ -1,5 +1,5 @@
-//! In which zone and market a new machine is ordered. The choice is made when the order's token is stored, so machines that are
-//! launched at the same time see each other's choices.
+//! Chooses the zone and the market (spot or on-demand) of a new machine. The choice is made when the order's token is stored, so machines
+//! that are launched at the same time see each other's choices.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -33,12 +33,12 @@ struct Offer<'a> {
     on_demand_fallback: bool,
 }
 
-/// Where the machines of a cluster are.
+/// Counts the machines of a cluster by zone, subnet and market.
 #[derive(Default)]
 pub(crate) struct Census<'a> {
     /// The zones of subnets, as far as they are known.
     zones: BTreeMap<&'a str, &'a str>,
-    /// Machines that stay, by zone and by subnet.
+    /// The number of staying machines in each zone. `in_subnet` counts them by subnet.
     in_zone: BTreeMap<&'a str, u32>,
     in_subnet: BTreeMap<&'a str, u32>,
     /// The machines in service, each with its zone.
@@ -58,12 +58,12 @@ impl<'a> Census<'a> {
         machine.zone().or_else(|| Some(self.zone_of(last_choice(machine)?.subnet.as_deref()?)))
     }
 
-    /// How many machines stay in the zone of this one.
+    /// Returns how many staying machines are in the zone of this machine.
     pub(crate) fn beside(&self, machine: &'a Machine) -> u32 {
         self.zone_of_machine(machine).and_then(|zone| self.in_zone.get(zone)).copied().unwrap_or_default()
     }
 
-    /// The zones in which several machines fail, and more than work there.
+    /// Returns the zones that have several failing machines, and more failing than working ones.
     fn failing_zones(&self, state: &State) -> BTreeSet<&'a str> {
         let mut counts = BTreeMap::<&str, (u32, u32)>::new();
         for &(node, zone) in &self.serving {
@@ -205,8 +205,8 @@ impl State {
         }
     }
 
-    /// The best choice that was not tried in this round: in a subnet without recent trouble, in the cheaper market, in the zone
-    /// and then the subnet with the fewest machines.
+    /// Returns the best choice that was not tried in this round. It prefers, in this order, a subnet without recent failures, the cheaper
+    /// market, the zone with the fewest machines, and the subnet with the fewest machines.
     fn best_choice(
         &self,
         (node, cluster): (&Name, &Name),

@@ -14,7 +14,7 @@ const SCHEME: u8 = 3;
 /// The first byte of the key of a series in the digest. No stored row begins with it.
 const SERIES_PREFIX: u8 = b's';
 
-/// What changed in a state since the last digest.
+/// The changes of a state since its last digest.
 pub struct Undigested {
     pub(crate) rows: Vec<RowChange>,
     /// Series that changed, each with a hash of its samples; `None` if the series is gone.

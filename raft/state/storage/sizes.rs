@@ -6,8 +6,8 @@ use rscaler_model::Kind;
 /// The parts that a table may have: see [`RowKey::part`].
 const PARTS: usize = Kind::ALL.len();
 
-/// The sums are updated with each change, so their cost does not depend on the number of rows. A change subtracts the old
-/// size of the row, and [`crate::Table::settle`] adds the new one.
+/// The sizes of a table's rows. The sums are updated with each change, so their cost does not depend on the number of rows. A change
+/// subtracts the old size of the row, and [`crate::Table::settle`] adds the new one.
 pub(crate) struct Sizes<K> {
     /// How many bytes a row takes in addition to its encoded form: key, pointers, entries in indexes.
     pub(crate) row_bytes: usize,

@@ -29,9 +29,9 @@ pub trait RowKey: Ord + Clone {
 /// What the changed rows are needed for. Changes are tracked for each purpose by itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Purpose {
-    /// To write them to disk. Rows that were loaded are there already, so they do not count as changed.
+    /// The changed rows are written to disk. Loaded rows are on disk already, so they do not count as changed.
     Checkpoint,
-    /// To compare them with other peers. Rows that were loaded count as changed.
+    /// The changed rows are hashed, to compare them with other peers. Loaded rows count as changed.
     Digest,
 }
 
@@ -44,7 +44,7 @@ pub struct Table<K, V> {
     prefix: u8,
     rows: BTreeMap<K, Row<V>>,
     changed: Changed<K, V>,
-    /// Only for tables with a budget.
+    /// The sizes of the rows. They are tracked only for tables with a budget.
     sizes: Option<Sizes<K>>,
 }
 
@@ -54,13 +54,13 @@ struct Changed<K, V>(Box<[Changes<K, V>; 2]>);
 
 struct Changes<K, V> {
     purpose: Purpose,
-    /// Each purpose has two marks, and they take turns: this one (0 or 1) is for rows in `listed`, the other one for rows in
-    /// `viewed`.
+    /// Each purpose has two marks, which swap roles with each view. This one (0 or 1) marks the rows in `listed`, and the other one marks
+    /// the rows in `viewed`.
     turn: u8,
-    /// Keys of rows that changed since the last view began. A row with the mark is listed, and so is one that was removed.
-    /// Keys may come twice.
+    /// The keys of the rows that changed since the last view began: the rows with the current mark, and the removed rows. A key may occur
+    /// twice.
     listed: Vec<K>,
-    /// The same for the view that is being read.
+    /// The keys of the changed rows in the view that is being read.
     viewed: Vec<K>,
     /// The old values of rows in that view that were changed or removed since it began. This map has the type of
     /// [`Table::rows`], because each further type of B-tree is compiled anew for each table.
@@ -110,7 +110,7 @@ impl<K: Ord + Clone, V> Changed<K, V> {
 struct Row<V> {
     value: Arc<V>,
     marks: Marks,
-    /// The size with which it is counted in the table's [`Sizes`]; 0 if it is not counted yet.
+    /// The size with which the row is counted in the table's [`Sizes`]. It is 0 if the row is not counted yet.
     size: u32,
 }
 
@@ -229,7 +229,7 @@ impl<K: RowKey, V: Clone> Table<K, V> {
         Some(row.will_change(key, &mut self.changed, &mut self.sizes))
     }
 
-    /// Gives a loaded row the fields that are not in its own bytes. It does not count as changed.
+    /// Fills in the fields of a loaded row that are stored elsewhere. The row does not count as changed.
     pub(crate) fn complete(&mut self, key: &K, complete: impl FnOnce(&mut V)) {
         if let Some(row) = self.rows.get_mut(key) {
             complete(Arc::make_mut(&mut row.value));
@@ -269,7 +269,6 @@ impl<K: RowKey, V: Clone> Table<K, V> {
         self.rows.len()
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
@@ -318,7 +317,7 @@ pub(crate) trait Rows {
     fn value(&self, key: &[u8]) -> Option<Vec<u8>>;
     /// Calls `show` with the key and value of every row, in key order. Keys begin with the prefix byte.
     fn each(&self, show: &mut dyn FnMut(Vec<u8>, Vec<u8>));
-    /// The highest feature level of a row.
+    /// Returns the highest feature level that any row needs.
     #[cfg(test)]
     fn level(&self) -> u16;
 }

@@ -10,7 +10,7 @@ use crate::State;
 use crate::storage::prefix;
 use rscaler_series::{BlockId, Drain, MakeValue, RowChange, SeriesId};
 
-/// If more rows than this are still unread for the last digest, the next one is left out.
+/// If more rows than this are still unread for the last digest, the next digest is skipped.
 const UNDIGESTED_MAX: usize = 4096;
 
 /// The rows that had changed at one moment, as they were then. A view has to be read to its end.
@@ -70,7 +70,7 @@ impl Part {
 }
 
 impl View {
-    /// What a checkpoint writes: each row once.
+    /// Returns the rows that a checkpoint writes, each only once.
     pub fn into_drain(self) -> Drain {
         Drain { rows: unique(self.part.rows), deletions: self.deletions }
     }
@@ -129,8 +129,8 @@ impl State {
         self.begin_view(Purpose::Checkpoint)
     }
 
-    /// The same for the digest. Rows that were loaded count as changed. `None` while too many rows of the last view are
-    /// unread.
+    /// Begins a view of the rows that changed since the last digest. Loaded rows count as changed. Returns `None` while too many rows of
+    /// the last view are unread.
     pub fn view_for_digest(&mut self) -> Option<View> {
         self.overtake(Purpose::Digest, UNDIGESTED_MAX).then(|| self.begin_view(Purpose::Digest))
     }

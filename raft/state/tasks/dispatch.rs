@@ -54,7 +54,7 @@ fn has_share(peers: &[Candidate], given: u32) -> bool {
     capacity < SHARED_CAPACITY_MIN || given == 0 || given < left.saturating_mul(3)
 }
 
-/// What a peer needs to speak to the JVMs of a profile; `None` if the object is not a JVM profile.
+/// Returns what a peer needs to connect to the JVMs of a profile. Returns `None` if the object is not a JVM profile.
 fn needs_of_profile(object: &Option<Arc<Object>>) -> Option<&'static [&'static str]> {
     match object.as_ref().map(|object| &object.spec) {
         Some(Spec::JvmProfile(profile)) => Some(profile.transport.needs()),
@@ -115,7 +115,7 @@ impl State {
         }
     }
 
-    /// A peer that can do a task, whether it has room or not.
+    /// Returns a peer that is able to run a task, even if the peer has no free capacity.
     pub(crate) fn any_taker(&self, id: TaskId) -> Option<Executor> {
         let (_, needs) = self.line_of(id)?;
         let takers = self.takers();
@@ -258,7 +258,7 @@ impl State {
         }
     }
 
-    /// Counts a task that a peer has got.
+    /// Counts a task that was assigned to a peer.
     pub(crate) fn count_held(&mut self, id: TaskId, executor: Executor) {
         if let Some((line, _)) = self.line_of(id) {
             *self.tasks.by_peer.entry(executor.peer).or_default() += 1;

@@ -1,7 +1,7 @@
-//! The typed failures and checkpoints of tasks. Decide by these, and never by the wording of a task's `reason` or `stage`.
+//! Stores the typed failures and checkpoints of tasks. Base decisions on these, and never on the wording of a task's `reason` or `stage`.
 //!
-//! They have a table of their own, because [`Task`] is a released Rust type that can't gain fields. If a report came without a
-//! typed fact, as all do below [`level::FACTS`], the queries here fall back to [`task_text`].
+//! They have a table of their own, because [`Task`] is a released Rust type that can't gain fields. If a report came without a typed fact,
+//! as all do below [`level::FACTS`], the queries here fall back to [`task_text`].
 
 use std::borrow::Cow;
 
@@ -58,7 +58,7 @@ pub fn earlier_failure(state: &State, task: &Task) -> Option<TaskFailure> {
     )
 }
 
-/// How far a task has come.
+/// Returns the checkpoint of a task, which records its progress.
 pub fn checkpoint(state: &State, task: &Task) -> Option<TaskCheckpoint> {
     let stage = task.stage.as_deref()?;
     match stored_checkpoint(state, task.id) {
@@ -164,7 +164,8 @@ impl State {
     }
 }
 
-/// Whether a task is a `verify` that has failed as it would have before its rollback. It then counts like an optional step.
+/// Returns whether a task is a failed `verify` of a rollback that would also have failed before the rollback. It then counts like an
+/// optional step.
 pub(crate) fn was_false_before(state: &State, task: &Task) -> bool {
     failure(state, task).as_deref() == Some(&TaskFailure::FalseBefore)
 }

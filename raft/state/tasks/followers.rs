@@ -15,7 +15,7 @@ impl State {
         self.first_of_step(task)
     }
 
-    /// Makes a task whose attempt has ended wait for the first one of its step.
+    /// Makes a task whose attempt has ended wait for the first task of its step.
     pub(crate) fn follow(&mut self, id: TaskId) {
         let Some(task) = self.tasks.by_id.get_mut(&id) else { return };
         task.state = TaskState::Queued;
@@ -51,7 +51,7 @@ impl State {
         Some(self.runs.by_id().get(&task.run)?.steps.get(task.step as usize)?.tasks.first)
     }
 
-    /// Ends a task with the result of `first`, if that has one.
+    /// Ends a task with the result of the task `first`, if `first` has a result.
     fn end_like(&mut self, id: TaskId, first: TaskId) {
         let Some(first) = self.tasks.by_id.get(&first).filter(|first| first.state.is_final()) else {
             return;

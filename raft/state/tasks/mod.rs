@@ -41,13 +41,13 @@ use rscaler_util::planted::{Bug, is_planted};
 
 /// How long the control plane waits for an executor to end a task, after the task's timeout or after a request to cancel it.
 const END_GRACE: Duration = Duration::from_secs(15);
-/// If a task was not begun twice in a row, the pause before it is assigned again. Doubles each time.
+/// The pause before a task is assigned again, after executors have twice in a row failed to begin it. The pause doubles each time.
 const UNBEGUN_PAUSE: Duration = Duration::from_millis(500);
-/// The longest such pause.
+/// The pause before such a task is assigned again grows to at most this length.
 const UNBEGUN_PAUSE_MAX: Duration = Duration::from_secs(30);
 /// The longest pause between attempts.
 const BACKOFF_MAX: Duration = Duration::from_secs(3600);
-/// The most chunks that are kept of the beginning of a task's output; as many are kept of its end.
+/// At most this many chunks are kept from the beginning of a task's output, and as many from its end.
 const CHUNKS_KEPT_MAX: u64 = 8_192;
 /// How many bytes are kept of the reason why an attempt failed. Fewer are kept for earlier attempts, because there may be
 /// many.
@@ -196,8 +196,8 @@ impl State {
                 reason: reason.clone(),
             });
             if task.history.len() > Task::HISTORY_MAX {
-                // Attempts that ran nothing are deleted first: from the others, the next attempt knows what to look for on the
-                // node. The first attempt stays, because it tells when the task began.
+                // Delete an attempt that ran nothing first, because the other attempts tell the next one what to look for on the node.
+                // Keep the first attempt, because it tells when the task began.
                 let idle = task.history[1..Task::HISTORY_MAX].iter().position(Attempt::ran_nothing);
                 task.history.remove(idle.map_or(1, |position| position + 1));
             }

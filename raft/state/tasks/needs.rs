@@ -1,4 +1,5 @@
-//! What work needs of a peer. [`crate::peers::capabilities`] chooses the peers by these needs.
+//! Computes the capabilities and labels that a peer needs for a piece of work. [`crate::peers::capabilities`] chooses the peers by these
+//! needs.
 
 use super::queue::Line;
 use super::versioned;
@@ -33,7 +34,7 @@ impl State {
         }
     }
 
-    /// What a peer needs to speak to the JVMs of a profile.
+    /// Returns what a peer needs to connect to the JVMs of a profile.
     pub fn needs_of_jvm(&self, jvm: &Name) -> Needs {
         let profile = self.jvm_profile(jvm);
         profile

@@ -13,12 +13,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::{Actor, Name, Need, Needs, RunOwner, TaskId};
 
-/// The most active tasks on one node: they all use its SSH connection.
+/// At most this many tasks are active on one node, because they all use its SSH connection.
 pub(crate) const TASKS_PER_NODE_MAX: u32 = 4;
-/// The most of these that belong to one owner. Even if its tasks run for a day, there is room for other callers and for
+/// One owner has at most this many active tasks on a node. So even if its tasks run for a day, there is room for other callers and for
 /// triggers.
 const TASKS_OF_OWNER_MAX: u32 = TASKS_PER_NODE_MAX - 1;
-/// The most entries in `TaskQueue::candidates`.
+/// `TaskQueue::candidates` has at most this many entries.
 const CANDIDATES_MAX: usize = 8;
 
 /// The key of the line in which a task waits.
@@ -51,7 +51,7 @@ pub(crate) struct TaskQueue {
     acting: BTreeMap<Name, BTreeMap<RunOwner, u32>>,
     /// How many tasks are active in all, by owner.
     given: BTreeMap<RunOwner, u32>,
-    /// What lines need of a peer, and how many lines need the same.
+    /// Each set of needs that a line has, with the number of lines that have it.
     needs: BTreeMap<Needs, u32>,
     /// Which tasks may be next. The key is a set of needs for which no peer has room now: tasks with these needs are left
     /// out.
@@ -63,7 +63,7 @@ pub(crate) struct TaskQueue {
 struct Candidates {
     /// The tasks that may be next in each group. Outdated for groups in `changed`.
     heads: BTreeMap<LineGroup, Vec<(RunOwner, TaskId)>>,
-    /// The same by owner.
+    /// The tasks in `heads`, grouped by owner.
     heads_of: BTreeMap<RunOwner, BTreeSet<TaskId>>,
     /// The groups whose entries in `heads` must be computed again.
     changed: BTreeSet<LineGroup>,
@@ -110,7 +110,7 @@ impl TaskQueue {
         }
     }
 
-    /// Counts a task of the line that a peer has got.
+    /// Counts a task of this line as active, because it was assigned to a peer.
     pub(crate) fn begin(&mut self, line: &Line) {
         *self.given.entry(line.owner.clone()).or_default() += 1;
         let Some(node) = &line.node else { return };
@@ -131,7 +131,7 @@ impl TaskQueue {
         self.mark_changed(line);
     }
 
-    /// The next task, without those whose needs are in `full`.
+    /// Returns the next task to assign. Tasks whose needs are in `full` are skipped.
     pub(crate) fn next(&mut self, full: &BTreeSet<Needs>) -> Option<TaskId> {
         if !self.candidates.contains_key(full) {
             if self.candidates.len() >= CANDIDATES_MAX {
@@ -159,7 +159,7 @@ impl TaskQueue {
         })
     }
 
-    /// How many tasks of an owner peers have.
+    /// Returns how many tasks of an owner are assigned to peers.
     pub(crate) fn given(&self, owner: &RunOwner) -> u32 {
         self.given.get(owner).copied().unwrap_or(0)
     }
@@ -265,7 +265,7 @@ fn next_at(
     next
 }
 
-/// Subtracts one, and removes the entry at 0.
+/// Decrements a count, and removes its entry when it reaches 0.
 fn count_down<Key: Ord>(counts: &mut BTreeMap<Key, u32>, owner: &Key) {
     if let Some(count) = counts.get_mut(owner) {
         *count -= 1;

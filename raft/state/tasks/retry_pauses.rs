@@ -12,7 +12,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(3600);
 const POSTPONED_MAX: Duration = Duration::from_secs(6 * 3600);
 /// If a receiver keeps asking for short pauses, the pauses grow up to this length.
 const BUSY_PAUSE_MAX: Duration = Duration::from_secs(60);
-/// The replicated clock moves in steps, so a pause may be that much shorter than it says.
+/// The replicated clock moves in steps, so a pause may be up to this much shorter than requested.
 const CLOCK_STEP: Duration = Duration::from_secs(1);
 
 /// Counts a failed attempt to send a message, and returns the pause before the next one. `None` if there is no next one.

@@ -29,7 +29,7 @@ tables! {
         queue: TaskQueue,
         /// Tasks that wait for their back-off to pass, by when that is.
         waiting: BTreeSet<(Elapsed, TaskId)>,
-        /// Tasks that a peer has, by when the control plane takes them back or ends them itself.
+        /// The tasks that are assigned to peers, ordered by the deadline at which the control plane takes them back or ends them.
         deadlines: BTreeSet<(Elapsed, TaskId)>,
         /// How many tasks each peer has.
         by_peer: BTreeMap<PeerId, u32>,
@@ -67,14 +67,14 @@ impl Tables {
         self.by_id.insert(task.id, task);
     }
 
-    /// Lets a task begin no earlier than this.
+    /// Sets the earliest time at which a task may begin.
     pub(crate) fn delay(&mut self, id: TaskId, not_before: Elapsed) {
         if let Some(task) = self.by_id.get_mut(&id) {
             task.not_before = not_before;
         }
     }
 
-    /// Says why a task is about to end.
+    /// Stores the reason why a task is about to end.
     pub(crate) fn set_reason(&mut self, id: TaskId, reason: &str) {
         if let Some(task) = self.by_id.get_mut(&id) {
             task.reason = Some(reason.to_string());
@@ -123,12 +123,12 @@ impl Tables {
         self.by_id.bytes() + self.facts.bytes()
     }
 
-    /// Measures their output: see [`Table::settle`].
+    /// Measures the output of all tasks: see [`Table::settle`].
     pub(crate) fn settle_outputs(&mut self) -> u64 {
         self.outputs.settle()
     }
 
-    /// Measures their files: see [`Table::settle`].
+    /// Measures the files that tasks have left behind: see [`Table::settle`].
     pub(crate) fn settle_files(&mut self) -> u64 {
         self.files.settle()
     }

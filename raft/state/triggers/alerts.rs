@@ -11,11 +11,11 @@ use rscaler_model::{ALERT_NAME, Alert, Kind, Name, Phase, SeriesId, SeriesKey, S
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct ActiveAlert {
-    /// Identifies it within its trigger.
+    /// Identifies the alert within its trigger.
     pub subject: Subject,
-    /// Never [`Phase::Ok`].
+    /// The alert's phase, which is never [`Phase::Ok`].
     pub phase: Phase,
-    /// With its present value.
+    /// The alert, with its current value.
     pub alert: Arc<Alert>,
 }
 
@@ -42,7 +42,7 @@ impl State {
             .chain(self.kept_phases_of(trigger).filter_map(|(subject, _)| self.kept_alert(trigger, subject)))
     }
 
-    /// The alert of one subject, unless that is ok.
+    /// Returns the alert of one subject, or `None` if the subject is ok.
     pub fn active_alert(&self, trigger: &Name, subject: &Subject) -> Option<ActiveAlert> {
         match self.phase_of(trigger, subject) {
             Phase::Ok => self.kept_alert(trigger, subject),
@@ -52,7 +52,7 @@ impl State {
         }
     }
 
-    /// The subjects of [`State::alerts_of`].
+    /// Returns the subject and the phase of each alert in [`State::alerts_of`].
     pub fn alert_phases_of(&self, trigger: &Name) -> impl Iterator<Item = (&Subject, Phase)> + use<'_> {
         self.phases_of(trigger).chain(self.kept_phases_of(trigger))
     }

@@ -49,13 +49,13 @@ pub fn disk_forecast(state: &State, peer: PeerId) -> Option<(Timestamp, Timestam
     state.triggers.filling_disks.get(&peer).map(|times| **times)
 }
 
-/// Like [`State::rule_progress`], but also if the rule was edited since.
+/// Like [`State::rule_progress`], but also returns an evaluation of an earlier version of the rule.
 pub fn last_evaluation<'a>(state: &'a State, kind: Kind, name: &Name) -> Option<&'a Arc<RuleProgress>> {
     state.triggers.rules.get(&(kind, name.clone()))
 }
 
 impl State {
-    /// Whether this is the name of a built-in trigger, which no stored one has taken.
+    /// Returns whether this is the name of a built-in trigger, and no stored trigger has the same name.
     pub fn is_built_in(&self, name: &Name) -> bool {
         versioned::is_reserved(self, name) && self.object(Kind::Trigger, name).is_none()
     }
@@ -93,7 +93,7 @@ impl State {
         }
     }
 
-    /// Notes how long the disk of a peer lasts, or that it no longer fills up.
+    /// Records the time until the disk of a peer is full. `None` means that the disk no longer fills up.
     pub(crate) fn note_filling_disk(&mut self, peer: PeerId, left: Option<Duration>) {
         let now = self.globals.clock.wall;
         match left {

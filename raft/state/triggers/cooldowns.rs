@@ -7,16 +7,16 @@ use super::forget::AlarmsLeft;
 use crate::State;
 use rscaler_model::{Alarm, Elapsed, Name, Timestamp, stored};
 
-/// The most rows that one entry looks at for all the triggers that it deletes.
+/// One log entry reads at most this many rows of cooldowns and `give_up` counts, for all the triggers that it deletes together.
 pub(crate) const RATE_LIMIT_ROWS_MAX: usize = if cfg!(test) { 512 } else { 50_000 };
 
 /// The saved cooldowns and `give_up` counts of a trigger. Each entry is for one host, or for the whole trigger if it has no name.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct KeptRateLimits {
-    /// When the cooldowns began that have not ended.
+    /// The start times of the cooldowns that have not ended.
     pub(crate) fired: Vec<(Option<Name>, Timestamp)>,
-    /// When the runs began that count for `give_up`.
+    /// The start times of the runs that count towards `give_up`.
     pub(crate) repairs: Vec<(Option<Name>, Vec<Elapsed>)>,
 }
 

@@ -7,7 +7,7 @@ use rscaler_model::{ClusterSelector, Criterion, CriterionTest, Name, Trigger, Tr
 /// The largest criterion that an incident keeps. Each incident has its own copy, and one trigger may have thousands of incidents.
 const KEPT_BYTES_MAX: usize = 4 << 10;
 
-/// What a trigger watches now. It need not be stored. `None` for a built-in one, which has no expression.
+/// Returns what a trigger watches now. The trigger need not be stored. Returns `None` for a built-in trigger, which has no expression.
 pub fn criterion_of(state: &State, trigger: &Trigger) -> Option<Criterion> {
     let (test, counters) = match &trigger.source {
         TriggerSource::Conditions(conditions) => {
@@ -31,7 +31,7 @@ pub fn criterion_of(state: &State, trigger: &Trigger) -> Option<Criterion> {
     Some(Criterion { test, clusters: clusters.collect(), units: units.collect() })
 }
 
-/// The words of an expression that could name a counter. A word too many only costs the bytes of a unit.
+/// Returns the words of an expression that could name a counter. A false match is harmless: it only stores an unneeded unit.
 fn names_in(expr: &str) -> impl Iterator<Item = Name> {
     let words = expr
         .split(|character: char| !character.is_ascii_alphanumeric() && !matches!(character, '_' | '-' | '.'));
@@ -64,7 +64,7 @@ fn bytes_of_texts(Criterion { test, clusters, units }: &Criterion) -> usize {
 }
 
 impl State {
-    /// What a new incident keeps of its trigger.
+    /// Returns the criterion of a trigger that a new incident stores.
     pub(crate) fn criterion_to_keep(&self, trigger: &Name) -> Option<Criterion> {
         versioned::criterion_to_keep(self, trigger)
     }

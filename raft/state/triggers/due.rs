@@ -22,10 +22,10 @@ use rscaler_model::{
     Actor, Alert, Cause, EventId, Evidence, Name, RunId, RunOwner, Scope, Timestamp, WindowPart, stored,
 };
 
-/// The most runs that one tick begins, or tries to begin.
+/// One tick begins, or tries to begin, at most this many runs.
 const BEGUN_MAX: usize = if cfg!(test) { 32 } else { 500 };
 
-/// A firing whose run waits for room.
+/// A firing whose run can't begin yet, because a limit on runs is reached.
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct DueRun {
@@ -186,7 +186,7 @@ impl State {
         let alarm = (due.trigger.clone(), due.unit.clone());
         let is_host_busy = versioned::repair_at_work(self, &due.trigger, due.node.as_ref()).is_some();
         let is_wanted = self.trigger(&due.trigger).is_some_and(|trigger| {
-            // While it waited for other repairs, the cause may have passed.
+            // The problem may have ended while the run waited for other repairs.
             let is_over =
                 (trigger.at_once.is_some() || is_host_busy) && !self.is_raised(&due.trigger, &due.unit);
             trigger.has_steps() && !is_over

@@ -1,7 +1,7 @@
-//! Applies what peers have found by evaluating rules. No PromQL and no template runs here.
+//! Applies the results that peers have computed by evaluating rules. No PromQL and no template runs here.
 //!
-//! An evaluation names only the results with news, so a quiet rule adds nothing to the log. If two peers evaluate a rule for
-//! the same time, only the first one counts.
+//! An evaluation names only the results that have changed, so a quiet rule adds nothing to the log. If two peers evaluate a rule for the
+//! same time, only the first evaluation counts.
 
 use std::collections::BTreeMap;
 use std::mem::discriminant;
@@ -37,7 +37,7 @@ pub struct RuleProgress {
     pub(crate) by: Actor,
     /// Whether that evaluation succeeded, and why not.
     pub health: RuleHealth,
-    /// Since when the rule has had this kind of health.
+    /// Since when the rule has had this health status.
     pub since: Timestamp,
 }
 
@@ -204,7 +204,7 @@ impl State {
         self.triggers.results.bytes()
     }
 
-    /// Adds to the report of a trigger with an expression what its watch does not know.
+    /// Completes the report of a trigger with an expression with the data that its watch does not have.
     pub(super) fn add_results_to(&self, name: &Name, report: &mut TriggerReport) {
         let progress = self.rule_progress(Kind::Trigger, name);
         let hold = self.trigger(name).map(|trigger| trigger.hold).unwrap_or_default();

@@ -49,7 +49,7 @@ pub(crate) fn compared<'a>(
             return all;
         }
     }
-    // The samples of the series that fired come first, and the newest of them last.
+    // In `evidence`, the samples of the series that fired come first, ordered from oldest to newest.
     let of_first_series = evidence.iter().take_while(|sample| sample.series == evidence[0].series);
     let Some(newest) = of_first_series.last() else { return Vec::new() };
     vec![(newest, conditions.when.iter().find(|condition| is_met(condition, newest)))]

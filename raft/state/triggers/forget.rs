@@ -11,9 +11,9 @@ use crate::State;
 use rscaler_decide::watch::AlarmKey;
 use rscaler_model::{Name, SeriesId, Subject, stored};
 
-/// The most rows that one entry deletes here. Takes about 5 ms.
+/// One log entry deletes at most this many rows here. That takes about 5 ms.
 pub(crate) const FORGOTTEN_MAX: usize = if cfg!(test) { 5 } else { 4_096 };
-/// Every condition of a trigger.
+/// The bit mask that selects every condition of a trigger.
 pub(crate) const ALL_CONDITIONS: u16 = u16::MAX;
 
 /// The tracking data of a trigger that has yet to be deleted.
@@ -22,7 +22,7 @@ pub(crate) const ALL_CONDITIONS: u16 = u16::MAX;
 pub(crate) struct Forgetting {
     /// The conditions whose subjects are deleted, as bits.
     pub(crate) conditions: u16,
-    /// What happens to its alarms.
+    /// What happens to the trigger's alarms.
     pub(crate) alarms: AlarmsLeft,
 }
 
@@ -30,9 +30,9 @@ pub(crate) struct Forgetting {
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum AlarmsLeft {
-    /// They stay. Those without a subject recover when the trigger is watched again.
+    /// The alarms stay. Those without a subject recover when the trigger is watched again.
     Stay,
-    /// They no longer fire, but their cooldowns continue. Holds the next alarm to change.
+    /// The alarms no longer fire, but their cooldowns continue. The key is that of the next alarm to change.
     Silenced(AlarmKey),
     Deleted,
 }
@@ -49,7 +49,7 @@ impl State {
         self.note_edit(trigger);
     }
 
-    /// Deletes what triggers have to forget, up to `max` rows. Returns how much of `max` was used.
+    /// Deletes up to `max` rows of the old tracking data of triggers. Returns how much of `max` was used.
     pub(crate) fn forget_some(&mut self, max: usize) -> usize {
         let mut done = 0;
         while done < max {
@@ -84,7 +84,7 @@ impl State {
         max - left
     }
 
-    /// Subtracts the rows that it changes from `left`. Returns whether all alarms are done.
+    /// Silences or deletes the alarms of a trigger, and subtracts the changed rows from `left`. Returns whether all alarms are done.
     fn forget_alarms(&mut self, trigger: &Name, what: &mut AlarmsLeft, left: &mut usize) -> bool {
         let from = match what {
             AlarmsLeft::Stay => return true,

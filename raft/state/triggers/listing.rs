@@ -7,7 +7,7 @@ use rscaler_model::{Alert, Data, Name, Phase, Standing, Subject};
 
 use crate::State;
 
-/// The most alerts in a list.
+/// A list has at most this many alerts.
 pub const ALERTS_LISTED_MAX: usize = 100_000;
 
 /// The sort key of an alert in the list. It only borrows, because every page request builds a key for each alert.
@@ -15,10 +15,10 @@ pub const ALERTS_LISTED_MAX: usize = 100_000;
 struct Rank<'a> {
     fired: Reverse<Option<i64>>,
     trigger: usize,
-    /// The first bytes of `node`. They mostly decide, and are quicker to compare.
+    /// The first bytes of `node`. They usually decide the order, and are quicker to compare than the whole name.
     node_prefix: u128,
     node: Option<&'a str>,
-    /// The place among the subjects of the trigger, which is quicker to compare than they are.
+    /// The position of the alert's subject among those of its trigger. It is quicker to compare than the subjects.
     position: usize,
     subject: &'a Subject,
 }
@@ -59,7 +59,7 @@ fn sorted_part<T: Ord>(all: &mut [T], part: Range<usize>) -> &[T] {
     if part.start >= end {
         return &[];
     }
-    // The second selection gets the shorter side.
+    // Choose the order of the two selections so that the second one works on the shorter slice.
     if end < all.len() - part.start {
         all.select_nth_unstable(end - 1);
         all[..end].select_nth_unstable(part.start);

@@ -1,4 +1,4 @@
-//! What a missing sample means. Only a complete reading that lacks a series shows that it is gone.
+//! Decides what a missing sample means. A series counts as gone only if a complete reading lacks it.
 
 use crate::State;
 use crate::samples::is_plugin;
@@ -7,7 +7,8 @@ use rscaler_model::{CounterSource, Name, SeriesId, Subject, Timestamp};
 use rscaler_series::labelled::write_set;
 use rscaler_series::{KeyRef, Owner};
 
-/// A little less than the five minutes for which PromQL sees a sample.
+/// A series counts as gone after successful readings have lacked it for this long. This is a little less than the five minutes for which
+/// PromQL sees a sample.
 const OUTLIVED_MS: i64 = 280_000;
 
 impl State {
@@ -117,7 +118,7 @@ pub(super) fn unmeasured_since(state: &State, name: &Name, subject: &Subject) ->
     (!hold::is_fresh(last, state.globals.clock.wall, intervals.max()?)).then_some(last)
 }
 
-/// What the Nagios plugins behind a trigger with conditions say about a node, each after a colon.
+/// Returns the messages about a node from the Nagios plugins that a trigger's conditions read, each preceded by a colon.
 pub(super) fn words_of_plugins(state: &State, name: &Name, node: Option<&Name>) -> String {
     let read = state.trigger(name).map(|trigger| trigger.when()).unwrap_or_default();
     // Return early if no condition reads a plugin. This runs for each alert, and a host in trouble may have dozens of failing checks.

@@ -83,7 +83,7 @@ pub(crate) struct Watching {
 /// The state as the [`Environment`] of watches.
 pub(super) struct WatchEnvironment<'a> {
     state: &'a State,
-    /// Filled when it is first needed.
+    /// The open maintenance windows. They are looked up when they are first needed.
     windows: OnceCell<OpenWindows<'a>>,
 }
 
@@ -276,7 +276,7 @@ impl State {
                 self.triggers.watching.nodes.insert(key.1.clone(), cluster);
             }
             Kind::MaintenanceWindow => {
-                // A window that is open stays so until the leader has planned it anew.
+                // An open recurring window stays open until the leader has planned its times again.
                 if !matches!(after, Some(Spec::MaintenanceWindow(window)) if window.recurrence.is_some()) {
                     self.triggers.openings.remove(&key.1);
                 }
@@ -332,7 +332,7 @@ impl State {
         }
     }
 
-    /// What a trigger tracks, beginning with the subject `from`.
+    /// Returns the subjects that a trigger tracks, beginning with `from`.
     pub(super) fn tracked_of(
         &self,
         trigger: &Name,
@@ -519,7 +519,7 @@ impl State {
         self.triggers.watching.watches.values().map(Watch::series_count).sum()
     }
 
-    /// The state of a trigger and of everything that it watches. Has to look at all of it.
+    /// Returns the state of a trigger and of all subjects that it watches. This has to read every subject.
     pub fn trigger_state(&self, name: &Name) -> Option<TriggerReport> {
         self.trigger_report(name, |watch, environment| watch.report(environment))
     }
@@ -587,7 +587,7 @@ fn watches_the_same(_: &State, one: &Trigger, other: &Trigger) -> bool {
         && one.no_data == other.no_data
 }
 
-/// Whether both read the same counters and instances, in the same order.
+/// Returns whether two sets of conditions read the same counters and instances, in the same order.
 fn reads_the_same(one: &Conditions, other: &Conditions) -> bool {
     one.when.len() == other.when.len()
         && one

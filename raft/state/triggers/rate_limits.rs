@@ -9,6 +9,8 @@ use rscaler_command::Rejection;
 use rscaler_model::{GiveUp, Name, Run, RunOwner};
 
 impl State {
+    /// Checks that `at_once` and `give_up` let the run of this firing begin.
+    ///
     /// # Errors
     /// `TooMany` if the run has to wait, and a conflict if the trigger has given up.
     pub(super) fn check_rate_limits(&self, due: &DueRun) -> Result<(), Rejection> {
@@ -42,7 +44,7 @@ impl State {
         }
     }
 
-    /// Counts a run that has begun.
+    /// Counts a run that has begun towards its trigger's `give_up` limit.
     pub(super) fn count_repair(&mut self, due: &DueRun) {
         let Some(give_up) = self.trigger(&due.trigger).and_then(|trigger| trigger.give_up) else { return };
         let key = counted_as(due, give_up);
@@ -52,7 +54,7 @@ impl State {
         self.triggers.repairs.insert(key, times);
     }
 
-    /// Takes back the count of a run.
+    /// Removes a run from the count for its trigger's `give_up` limit.
     pub(crate) fn uncount_repair(&mut self, run: &Run) {
         let Some(trigger) = run.cause.trigger() else { return };
         let Some(give_up) = self.trigger(trigger).and_then(|spec| spec.give_up) else { return };

@@ -25,15 +25,15 @@ tables! {
         partly_watched: Table<Name, NextPart> = Table::new(prefix::PARTLY_WATCHED),
         /// Triggers whose old tracking data still has to be deleted.
         forgetting: Table<Name, Forgetting> = Table::new(prefix::FORGETTING),
-        /// Firings whose run waits for room, in the order in which they fired.
+        /// The firings whose runs can't begin yet, in the order in which they fired.
         due_runs: Table<EventId, DueRun> = Table::sized(prefix::DUE_RUNS, 320),
         /// The alerts of expressions, by trigger and id. Their phases are in `tracked`.
         results: Table<(Name, u64), Alert> = Table::sized(prefix::RESULTS, 128),
         /// For each rule, the last evaluation that reported a change.
         rules: Table<(Kind, Name), RuleProgress> = Table::new(prefix::RULES),
-        /// When triggers with `give_up` have begun their last runs, in all or for a node.
+        /// The start times of the last runs of each trigger with `give_up`, for the whole trigger or for one node.
         repairs: Table<(Name, Option<Name>), Vec<Elapsed>> = Table::new(prefix::REPAIRS),
-        /// When each window that recurs opens and closes, now or next.
+        /// The start and end of the current or next occurrence of each recurring maintenance window.
         openings: Table<Name, (Timestamp, Timestamp)> = Table::new(prefix::OPENINGS),
         /// When peers have reported that their disk fills up, and when it will be full.
         filling_disks: Table<PeerId, (Timestamp, Timestamp)> = Table::new(prefix::FILLING_DISKS),

@@ -17,7 +17,7 @@ use rscaler_model::{
     CounterSource, Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched, cluster_place, stored,
 };
 
-/// The most nodes, series and subjects that one entry adds to watches. Takes about 10 ms.
+/// One log entry adds at most this many nodes, series and subjects to watches. That takes about 10 ms.
 const ROWS_MAX: usize = if cfg!(test) { 64 } else { 8_000 };
 /// The interval of an unknown counter. Never used, since the counters of a trigger exist.
 const INTERVAL_UNKNOWN: std::time::Duration = std::time::Duration::from_secs(10);
@@ -26,9 +26,9 @@ const INTERVAL_UNKNOWN: std::time::Duration = std::time::Duration::from_secs(10)
 #[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum NextPart {
-    /// With this node and its series.
+    /// Continue with this node and its series.
     Node(Name),
-    /// With this subject. All nodes are in the watch already.
+    /// Continue with this subject. All nodes are in the watch already.
     Subject(Subject),
 }
 
@@ -169,7 +169,7 @@ impl State {
         watch.add_series(id, key, latest);
     }
 
-    /// Builds watches that wait, as much as one entry may do.
+    /// Builds the watches that are not complete yet, up to the work limit of one log entry.
     fn make_watches(&mut self, found: &mut WatchResults) {
         let waiting = std::mem::take(&mut self.triggers.watching.waiting);
         if waiting.is_empty() {
@@ -229,7 +229,7 @@ impl State {
         None
     }
 
-    /// Gives a watch what the trigger tracks, beginning with `from`. If `left` is used up before the end, returns the next
+    /// Loads the trigger's tracked subjects into a watch, beginning with `from`. If `left` is used up before the end, returns the next
     /// subject.
     fn restore_tracked(
         &mut self,
@@ -256,7 +256,7 @@ impl State {
     /// Lets a complete watch begin to evaluate.
     fn begin_watch(&mut self, name: &Name, found: &mut WatchResults) {
         let now = self.globals.clock.wall;
-        // Samples that came while it waited are not evaluated.
+        // Samples that arrived while the watch was being built are not evaluated.
         if self.triggers.watched.get(name).is_some_and(|row| row.waits)
             && let Some(row) = self.triggers.watched.get_mut(name)
         {
@@ -308,7 +308,7 @@ impl State {
         }
     }
 
-    /// A watch with everything that comes before `next`.
+    /// Builds a watch with all nodes and subjects that come before `next`.
     fn load_watch(&self, name: &Name, next: Option<&NextPart>) -> Option<Watch> {
         let mut watch = self.empty_watch(name)?;
         let nodes = self.nodes_watched_by(name, Name::first());
@@ -361,7 +361,7 @@ impl State {
         })
     }
 
-    /// Adds the last part of a watch, its alarms, and lets it begin.
+    /// Adds the alarms to a watch, which is the last step of building it, and starts the watch.
     fn complete(&self, watch: &mut Watch, name: &Name) {
         if let Some(row) = self.triggers.watched.get(name) {
             watch.begin(**row);

@@ -17,11 +17,11 @@ use rscaler_model::{
 pub(crate) struct OpenWindows<'a> {
     state: &'a State,
     open: Vec<(&'a Name, &'a MaintenanceWindow)>,
-    /// When the next one begins or ends.
+    /// When the next window opens or closes.
     pub(crate) change: Timestamp,
 }
 
-/// What a window may apply to.
+/// The properties of a firing that decide whether a maintenance window applies to it.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct WindowTarget<'a> {
     pub(crate) trigger: Option<&'a Name>,
@@ -75,7 +75,7 @@ impl<'a> OpenWindows<'a> {
         trigger: &Name,
         subject: &Subject,
     ) -> Option<TriggerHold> {
-        // Most of the time none is open, and the labels need not be looked up.
+        // Return early, without looking up the labels. Most of the time there is no open window, cordon or drain.
         if self.open.is_empty() && !self.state.has_cordons() && !self.state.has_quiet_nodes() {
             return None;
         }
@@ -85,7 +85,8 @@ impl<'a> OpenWindows<'a> {
         window.or_else(|| self.of_service(part, Some(trigger), alert.node.as_ref()))
     }
 
-    /// A cordon holds back the steps of triggers, unless they only collect evidence. A job that drains a node holds back all.
+    /// Returns the hold that a cordon or a drain causes. A cordon holds back the steps of triggers, unless they only collect evidence. A
+    /// job that drains a node holds back the whole firing.
     fn of_service(
         &self,
         part: Option<WindowPart>,
@@ -136,7 +137,8 @@ impl<'a> OpenWindows<'a> {
 }
 
 impl State {
-    /// When a window opens and closes. For one that recurs, that is its present or next opening, if it is planned yet.
+    /// Returns when a window opens and closes. For a recurring window, this is its current or next occurrence, if that has been planned
+    /// yet.
     pub fn opening_of(&self, name: &Name, object: &Object) -> Option<(Timestamp, Timestamp)> {
         match &object.spec {
             Spec::MaintenanceWindow(window) if window.recurrence.is_none() => Some((window.from, window.to)),
@@ -180,7 +182,7 @@ impl State {
         labels
     }
 
-    /// What a window may apply to in the run of a trigger that has fired.
+    /// Returns the properties of a trigger's run that decide whether a maintenance window applies to it.
     pub(crate) fn window_target<'a>(&'a self, run: &'a Run) -> Option<WindowTarget<'a>> {
         let Cause::Trigger { trigger, .. } = &run.cause else { return None };
         let cluster = run.scope.cluster.as_ref();

@@ -76,7 +76,8 @@ pub(crate) fn waits_only_for_failing(state: &State, host: &Name) -> bool {
 }
 
 impl State {
-    /// Called when a job has taken these hosts out of service, or brought them back.
+    /// Has the balancers of these hosts' clusters updated. It is called when a job has taken the hosts out of service, or brought them
+    /// back.
     pub(crate) fn notify_balancers_of(&mut self, hosts: &[Name]) {
         let clusters = hosts.iter().filter_map(|host| Some(self.node(host)?.cluster.clone()));
         for cluster in BTreeSet::from_iter(clusters) {
@@ -84,7 +85,7 @@ impl State {
         }
     }
 
-    /// Why a balancer of a cluster does not have its present members.
+    /// Returns the failure that keeps a balancer of a cluster from getting the current member list.
     pub fn balancing_failure(&self, cluster: &Name) -> Option<&ScalingFailure> {
         listings(self, cluster).find_map(|listing| listing.failure)
     }
@@ -115,7 +116,8 @@ impl State {
         members.filter_map(|name| Some((name.clone(), self.node(name)?.hostname.clone()))).collect()
     }
 
-    /// The variable `RSCALER_MEMBERS` for a step with this action. A person who runs a balancer's action for its cluster gets it, too.
+    /// Returns the value of the variable `RSCALER_MEMBERS` for a step with this action. The variable is also set if a person runs a
+    /// balancer's action for its cluster.
     pub(crate) fn members_for(&self, run: &Run, action: Option<&Name>) -> Option<String> {
         let cluster = run.scope.cluster.as_ref()?;
         if let Some(record) = runs::record_of(self, run) {
@@ -183,7 +185,8 @@ pub(crate) fn add_new_names(state: &mut State, renamed: &BTreeMap<Name, Name>) {
     }
 }
 
-/// Called when the `balancers` of a cluster were edited. The planner sees that by itself once it has taken over.
+/// Marks the member list as not sent, after the `balancers` of a cluster were edited. This is needed only until the planner takes over,
+/// because the planner detects edits itself.
 pub(crate) fn entries_edited(state: &mut State, cluster: &Name) {
     if let Some(joint) = state.balancing.old_sendings.get_mut(cluster) {
         joint.sent = None;
@@ -198,7 +201,7 @@ pub(crate) fn delete_records(state: &mut State, cluster: &Name) {
     }
 }
 
-/// Records that the balancers of a cluster may list any of its hosts. The planner then tells each of them again.
+/// Records that the balancers of a cluster may list any of its hosts. The planner then sends the member list to each balancer again.
 pub(crate) fn forget_lists(state: &mut State, cluster: &Name) {
     let nodes: Vec<Name> = state.nodes_of(cluster).cloned().collect();
     for mut record in records(state, cluster).map(|record| BalancerRecord::clone(record)).collect::<Vec<_>>()

@@ -20,7 +20,7 @@ use crate::planned_step::Planned;
 
 /// The series in which a pack reports a balancer's groups of servers.
 struct ServerMetrics {
-    /// The argument of an entry that names its group.
+    /// The name of the argument with which an entry of `balancers` names its group of servers.
     argument: &'static str,
     group_metric: &'static str,
     group_label: &'static str,
@@ -107,7 +107,8 @@ fn cordoned_targets(state: &State, steps: &[Step]) -> BTreeMap<Name, Timestamp> 
     cordoned
 }
 
-/// Whether the balancers have the right addresses, and lack only the names of hosts that may turn out to be new machines.
+/// Returns whether the outdated balancers have the right addresses, and lack only the names of hosts whose SSH key is still being checked.
+/// Those hosts may turn out to be new machines.
 fn has_only_unproven_names(state: &State, cluster: &Name, members: &Members) -> bool {
     let mut outdated = records(state, cluster).filter(|record| record.sent != *members).peekable();
     outdated.peek().is_some()

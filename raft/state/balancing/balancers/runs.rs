@@ -68,7 +68,7 @@ fn inherited_record(state: &State, cluster: &Name) -> BalancerRecord {
     record
 }
 
-/// The steps for these `entries`. Those that are `phased` get `phase` as an argument.
+/// Builds the steps for these `entries`. The entries that are `phased` get `phase` as an argument.
 fn steps(
     state: &State,
     cluster: &Name,
@@ -112,7 +112,7 @@ fn begin_update(
     record.listed.retain(|node| state.node(node).is_some());
     record.listed.extend(record.sent.keys().cloned());
     if !matches!(reason, TellReason::Members | TellReason::Retry) {
-        // Its present list is not known, and may have any host.
+        // The balancer's current list is unknown, so assume that it may contain any host.
         record.listed.extend(state.nodes_of(cluster).filter(|node| state.is_set_up(node)).cloned());
     }
     record.draining.retain(|node, _| state.node(node).is_some() && !record.listed.contains(node));
@@ -179,7 +179,7 @@ pub(super) fn record_of<'a>(state: &'a State, run: &Run) -> Option<&'a Arc<Balan
     records(state, cluster).find(|record| record.run == Some(run.id) || record.drain_runs.contains(&run.id))
 }
 
-/// Called when any run ends.
+/// Updates the record of the balancer that a run has updated or drained. It is called when any run ends, and ignores other runs.
 pub(crate) fn run_ended(state: &mut State, id: RunId) {
     let Some(run) = state.run(id) else { return };
     let Some(mut record) = record_of(state, run).map(|record| BalancerRecord::clone(record)) else { return };

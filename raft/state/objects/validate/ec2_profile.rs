@@ -1,7 +1,7 @@
 use super::super::config::Draft;
 use rscaler_model::{Ec2Profile, Kind, MachineSource, Name, Spec, ValidationErrors};
 
-/// Refuses another region, API or account for a profile with which machines were made. They could not be found there any more.
+/// Refuses to change the region, API or account of a profile that has launched machines, because the machines could no longer be found.
 pub(super) fn check(draft: &Draft<'_>, name: &Name, profile: &Ec2Profile, errors: &mut ValidationErrors) {
     let state = draft.state();
     let Some(Spec::Ec2Profile(before)) = state.spec(Kind::Ec2Profile, name) else { return };

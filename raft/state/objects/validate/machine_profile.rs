@@ -1,7 +1,7 @@
 use super::super::config::Draft;
 use rscaler_model::{Kind, MachineProfile, MachineSource, Name, Node, Spec, ValidationErrors};
 
-/// Checks that its scripts can run, and that the machines that it has made can still be deleted.
+/// Checks that a machine profile's scripts can run, and that the machines that it has made can still be deleted.
 pub(super) fn check(draft: &Draft<'_>, name: &Name, profile: &MachineProfile, errors: &mut ValidationErrors) {
     let state = draft.state();
     if let Some(node) = &profile.node {

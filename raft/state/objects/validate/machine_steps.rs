@@ -1,13 +1,14 @@
 use super::super::config::Draft;
 use rscaler_model::{Action, Kind, Parameter, Spec, ValidationErrors};
 
-/// Checks the steps of actions that deploy or remove nodes: their values, and that they don't deploy or remove others.
+/// Checks the inner steps of an action that deploys or removes nodes. Their values must be valid, and they must not deploy or remove nodes
+/// themselves.
 pub(super) fn check(draft: &Draft<'_>, action: &Action, errors: &mut ValidationErrors) {
     for (position, step) in action.kind.content().inner_steps().iter().enumerate() {
         let Some(Spec::Action(inner)) = draft.spec(Kind::Action, &step.action) else { continue };
         let detail = "such an action can't be a step here: it deploys or removes a node itself";
         errors.require(!inner.kind.changes_nodes(), &format!("/steps/{position}/action"), detail);
-        // The other parameters get their values when it is run.
+        // Check only the parameters that the step sets. The others get their values when the action is run.
         let given: Vec<_> =
             inner.parameters.iter().filter(|parameter| step.with.contains_key(&parameter.name)).collect();
         let at = format!("/steps/{position}/with");

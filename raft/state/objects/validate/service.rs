@@ -20,7 +20,7 @@ pub(super) fn check_cluster(
     }
 }
 
-/// Refuses a field that `holder` has, too.
+/// Refuses `balancers` or `unhealthy` if both a cluster and its policy set that field. `holder` names the other object in the error.
 pub(super) fn check_once(own: Service<'_>, other: Service<'_>, holder: &str, errors: &mut ValidationErrors) {
     let detail = format!("{holder} has this field, too: keep it only in the cluster");
     errors.require(own.balancers.is_empty() || other.balancers.is_empty(), "/balancers", &detail);

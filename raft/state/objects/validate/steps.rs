@@ -140,7 +140,7 @@ fn uses_any(draft: &Draft<'_>, name: &Name, actions: &[&Name]) -> bool {
 pub(in crate::objects) fn affects_steps(_: &State, before: &Action, after: &Action) -> bool {
     before.parameters != after.parameters
         || before.kind.content().inner_steps() != after.kind.content().inner_steps()
-        // These decide the place of a step in a rollout, and which parameters a result meets.
+        // The kind and the result decide the place of a step in a rollout, and which parameters get their values from the result.
         || before.kind.as_str() != after.kind.as_str()
         || before.result != after.result
 }

@@ -13,7 +13,7 @@ use crate::State;
 use crate::planned_step::Planned;
 use crate::releases::{self, HistoryEntry, is_for_members};
 
-/// The most promotions and rollbacks that are followed back to the run which has made a release.
+/// The search for the run that first made a release follows at most this many promotions and rollbacks.
 const SOURCES_FOLLOWED_MAX: usize = 64;
 
 /// Why a job can no longer make a release or a run.
@@ -136,7 +136,7 @@ fn work_of(action: &Action) -> Action {
     Action {
         parameters: Vec::new(),
         timeout: Duration::ZERO,
-        // rscaler itself changes the next two when it creates a run.
+        // Ignore the next two fields, because rscaler itself changes them when it creates a run.
         on_executor_loss: OnExecutorLoss::Fail,
         spread: action.careful_spread().unwrap_or_else(|| action.spread.clone()),
         ..action.clone()
@@ -185,7 +185,7 @@ fn allows_reference(state: &State, job: &Job, entry: &HistoryEntry) -> bool {
     true
 }
 
-/// The ref that a start gets if it chooses none.
+/// Returns the project's own Git ref, which a run uses if its start request names none.
 fn own_reference<'a>(state: &'a State, project: &Name) -> Option<&'a String> {
     state.project(project)?.git.as_ref()?.reference.as_ref()
 }

@@ -112,7 +112,7 @@ impl State {
         hosts
     }
 
-    /// The open releases that a start cancels, because it is a rollback of their job in their cluster. Oldest first.
+    /// Returns the open releases that a start request cancels, oldest first. A rollback cancels the releases of its job in its cluster.
     pub(crate) fn undone_runs(&self, start: &StartJob) -> Vec<RunId> {
         let Some(source) = start.choices.source.as_ref().filter(|source| source.kind == SourceKind::Rollback)
         else {
@@ -180,7 +180,7 @@ impl State {
     }
 }
 
-/// Why `cluster` can't get an entry. The text follows the entry's name.
+/// Returns why the release in `entry` can't be installed in `cluster`. In a message, the text follows the entry's name.
 fn why_unusable(job: &Job, entry: &HistoryEntry, cluster: &Name, kind: SourceKind) -> Option<String> {
     let name = &entry.release.job;
     if entry.status != ReleaseStatus::Accepted {

@@ -99,7 +99,7 @@ fn job_of(run: &Run) -> Option<&Name> {
     run.job.as_ref().map(|job| &job.name)
 }
 
-/// Whether an open release is at work, or has changed a host before it began to wait.
+/// Returns whether an open release is running, or has changed a host before it began to wait.
 fn is_change(state: &State, cluster: &Name, run: &Run) -> bool {
     !only_waits(state, run) || state.nodes_of(cluster).any(|host| run_has_changed(state, run, host))
 }
@@ -111,7 +111,7 @@ fn run_has_changed(state: &State, run: &Run, host: &Name) -> bool {
             && installed::has_reached(state, run, host)
 }
 
-/// Whether the job's newest run, if it was not completed, has left a host with something else than the wanted release.
+/// Returns whether the job's newest run was not completed, and has left a host with a version other than the wanted release.
 fn has_changed_host(state: &State, cluster: &Name, wanted: &Release, history: &[Arc<HistoryEntry>]) -> bool {
     let Some(newest) = history.iter().find(|entry| entry.release.job == wanted.job) else { return false };
     let is_unfinished_rollback = rollback_target(newest).is_some() && newest.outcome != RunState::Succeeded;
@@ -142,7 +142,7 @@ fn check_is_last_change(
 ) -> Result<(), NoPrevious> {
     let mut own = history.iter().filter(|entry| entry.release.job == wanted.job);
     if let Some(newest) = own.next() {
-        // A rollback to the release that was wanted anyway has undone an unfinished one.
+        // If a rollback restored the release that was already wanted, it has undone an unfinished release.
         let target = rollback_target(newest);
         let has_restored = target.is_some()
             && own.find(|entry| entry.status == ReleaseStatus::Accepted).map(|entry| entry.release.number)

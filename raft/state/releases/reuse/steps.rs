@@ -16,7 +16,7 @@ use rscaler_model::{
 pub(super) struct EntryStep {
     planned: Planned,
     approval: Option<Approval>,
-    /// Whether a rollback runs it.
+    /// Whether a rollback repeats this step.
     is_repeated: bool,
 }
 
@@ -25,7 +25,7 @@ impl EntryStep {
         step_title(self.planned.step.action.as_ref(), self.planned.action())
     }
 
-    /// Whether a rollback runs it. A fast one skips the steps that only wait.
+    /// Returns whether a rollback runs this step. A fast rollback skips the steps that only wait.
     pub(super) fn runs(&self, is_fast: bool) -> bool {
         let only_waits = matches!(self.planned.action().kind, ActionKind::Verify(_) | ActionKind::Pause(_));
         self.is_repeated && !(is_fast && only_waits)
@@ -62,7 +62,7 @@ pub(crate) fn statement_of(
     }
 }
 
-/// All steps that an entry of this cluster has kept, without approvals.
+/// Returns all steps that a history entry of this cluster has stored, without their approvals.
 pub(super) fn of_entry(state: &State, cluster: &Name, entry: &HistoryEntry) -> Vec<EntryStep> {
     let mut steps = plan_all(entry);
     for planned in &mut steps {

@@ -11,7 +11,8 @@ pub fn has_listed_address(state: &State, host: &Name) -> bool {
     is_unedited || state.node(host).is_some_and(|node| Some(&node.hostname) == listed)
 }
 
-/// Called before a host is edited. `listed` is the provider's new address, if that is the reason for the edit.
+/// Records the address that the provider has listed. It is called before a host is edited. `listed` is the provider's new address, if that
+/// is the reason for the edit.
 pub(crate) fn note_edit(state: &mut State, host: &Name, listed: Option<&str>) {
     let has_machine = state.machine(host).is_some() || state.scaling.disowned.contains(host);
     let Some(node) = state.node(host) else { return };

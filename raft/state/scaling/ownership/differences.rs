@@ -25,7 +25,7 @@ pub fn known_machines(state: &State) -> impl Iterator<Item = (&Name, &Arc<Machin
     state.machines().chain(disowned)
 }
 
-/// The ids of the disowned machines whose hosts a person has deleted or moved. They must not come back.
+/// Returns the ids of the disowned machines whose hosts a person has deleted or moved. These machines must not be added again.
 pub fn dismissed_instances(state: &State) -> BTreeSet<&str> {
     let dismissed = state.scaling.disowned.iter().filter(|(node, _)| state.backed_up_machine(node).is_none());
     dismissed.filter_map(|(_, disowned)| disowned.row.machine.instance.as_deref()).collect()
@@ -138,7 +138,7 @@ fn row_of(state: &State, source: &MachineSource, found: &LaunchedMachine) -> Mac
     let machine = Machine {
         cluster: found.cluster.clone(),
         source: source.clone(),
-        // Reclaiming turns an earlier stage into a mark for replacement.
+        // An unfinished machine gets an earlier stage, because reclaiming then marks it for replacement.
         stage: if found.is_unfinished { MachineStage::Configured } else { MachineStage::InService },
         since: created,
         created,

@@ -26,7 +26,7 @@ use rscaler_model::{
 /// How long unconfirmed hosts are read before a person is asked about them.
 const READING_TIME: Duration = Duration::from_secs(60);
 
-/// What a restored control plane has to ask, and what was answered.
+/// The questions that a restored control plane must ask its providers and inventories, and which of them were answered.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Inquiries {
@@ -35,7 +35,7 @@ pub(crate) struct Inquiries {
     pub(crate) inventories: BTreeSet<Name>,
     /// The clusters that have got an answer since their last difference.
     pub(crate) answered: BTreeSet<Name>,
-    /// The clusters whose hosts have yet to be judged again, each with the time since which it has these hosts.
+    /// The clusters that wait for new health readings of their hosts, each with the time since which it has had these hosts.
     pub(crate) unjudged: BTreeMap<Name, Timestamp>,
     /// The owners whose machines a person gave up before the providers were asked about them.
     pub(crate) abandoned: Vec<String>,
@@ -49,11 +49,11 @@ pub(crate) struct Inquiries {
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Inquiry {
-    /// The clusters that get machines from it.
+    /// The clusters that get machines from this provider.
     pub clusters: BTreeSet<Name>,
     /// Whether the machines in the state match those that the provider lists.
     pub is_answered: bool,
-    /// Whether a person has reclaimed its machines.
+    /// Whether a person has reclaimed this provider's machines.
     pub is_reclaimed: bool,
     /// Why the last comparison failed.
     pub failure: Option<String>,
@@ -76,12 +76,13 @@ pub enum Wait<'a> {
     FirstReadings,
 }
 
-/// Whether the hosts of a restored cluster may still be those of the backup. Such a cluster sends no list and deletes nothing.
+/// Returns whether the hosts of a restored cluster may still be those of the backup. Such a cluster sends no member list to its balancers,
+/// and deletes nothing.
 pub fn awaits_provider(state: &State, cluster: &Name) -> bool {
     wait_of(state, cluster).is_some()
 }
 
-/// The reason for [`awaits_provider`].
+/// Returns what a restored cluster waits for, which explains why [`awaits_provider`] is true.
 pub fn wait_of<'a>(state: &'a State, cluster: &Name) -> Option<Wait<'a>> {
     let all = &state.scaling.owners.get(&())?.inquiries;
     let read_for = state.clock().wall.since(all.lost_at.max(state.resumed_at()));
@@ -124,7 +125,7 @@ pub(super) fn unanswerable_wait<'a>(state: &'a State, cluster: &Name) -> Option<
     (has_failed && !state.is_plane_paused()).then_some(wait)
 }
 
-/// The clusters that only a person can let go on, as long as their providers and readings stay as they are.
+/// Returns the clusters that keep waiting until a person confirms their hosts, unless their providers or readings change.
 pub fn unconfirmed_clusters(state: &State) -> Vec<Name> {
     let clusters = state.objects_of(Kind::Cluster).map(|(name, _)| name);
     let stuck = clusters.filter(|cluster| unanswerable_wait(state, cluster).is_some());
@@ -200,7 +201,7 @@ pub fn inquiries(state: &State) -> BTreeMap<&MachineSource, &Inquiry> {
     open.filter(|(source, _)| can_list(state, source)).collect()
 }
 
-/// The ids with which the machines in question are marked. `own` is the id of this control plane.
+/// Returns the control plane ids that mark the machines about which providers are asked. `own` is the id of this control plane.
 pub fn inquired_owners(state: &State, own: &str) -> Vec<String> {
     let Owners { disowned, inquiries, .. } = state.owners();
     let originals = [disowned, inquiries.abandoned].concat();
@@ -324,7 +325,8 @@ pub(crate) fn note_provider(state: &mut State, index: u64, answer: &ProviderAnsw
     Ok(Reply::Done)
 }
 
-/// Called before the disowned machines are reclaimed. The original may have worked until now, so each provider is asked again.
+/// Asks each provider again, because the original control plane may have been running until now. It is called before the disowned machines
+/// are reclaimed.
 pub(super) fn ask_again(state: &mut State) {
     for (source, inquiry) in state.owners().inquiries.providers {
         let again = Inquiry { is_answered: false, is_reclaimed: true, failure: None, ..inquiry };
@@ -332,7 +334,7 @@ pub(super) fn ask_again(state: &mut State) {
     }
 }
 
-/// Called before the disowned machines are given up. A provider that has not answered yet is asked until it has.
+/// Prepares for giving up the disowned machines. A provider that has not answered yet is still asked until it answers.
 pub(super) fn give_up(state: &mut State) {
     let disowned = state.disowned_owners();
     if inquiries(state).values().all(|inquiry| inquiry.is_answered) {
@@ -406,7 +408,7 @@ fn follows(state: &State, cluster: &Name) -> bool {
 }
 
 impl State {
-    /// The function [`awaits_provider`], for earlier topics.
+    /// Calls [`awaits_provider`]. This method exists for the topics that may not import this module.
     pub(crate) fn awaits_provider(&self, cluster: &Name) -> bool {
         awaits_provider(self, cluster)
     }

@@ -34,7 +34,7 @@ use rscaler_model::{
     ReplaceReason, level, stored,
 };
 
-/// The most ids of earlier control planes that are remembered. Each costs a run of a profile's `list`.
+/// At most this many ids of earlier control planes are remembered, because a profile's `list` has to run once for each.
 const OWNERS_MAX: usize = 8;
 
 /// The ids of the control planes from which this one descends, each list with the latest first.
@@ -43,7 +43,7 @@ const OWNERS_MAX: usize = 8;
 pub(crate) struct Owners {
     pub(crate) disowned: Vec<String>,
     pub(crate) reclaimed: Vec<String>,
-    /// Whether it had ordered machines under its own id before it reclaimed others.
+    /// Whether this control plane had ordered machines under its own id before it reclaimed other machines.
     pub(crate) has_own_machines: bool,
     #[since(level::PLANS)]
     pub(crate) inquiries: Inquiries,
@@ -148,7 +148,7 @@ impl State {
         }
     }
 
-    /// Takes the disowned machines back or, with `forget`, leaves them to others for good.
+    /// Reclaims the disowned machines. With `forget`, gives them up permanently instead.
     pub(crate) fn reclaim_machines(&mut self, origin: &Origin, forget: bool) -> Outcome {
         let Owners { disowned, .. } = self.owners();
         if disowned.is_empty() {

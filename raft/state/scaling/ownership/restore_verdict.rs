@@ -45,8 +45,9 @@ pub(crate) fn restore_verdict_of(state: &State, cluster: &Name) -> RestoreVerdic
     }
 }
 
-/// Whether a cluster without a provider to ask sends its list as soon as it goes on. A host that a policy has returned to its pool
-/// still answers logins, so without a health check the balancer keeps its list until the next change.
+/// Returns whether a cluster that has no provider to ask sends its member list as soon as its wait ends. A cluster with a policy but no
+/// health check does not, because a host that the policy has returned to its pool still answers logins. The balancer then keeps its list
+/// until the next change.
 pub(super) fn is_list_resent(state: &State, cluster: &Name) -> bool {
     (state.acts_on_health(cluster) || state.policy_of(cluster).is_none())
         && !state.members_of(cluster).is_empty()
@@ -58,7 +59,8 @@ fn works(state: &State, host: &Name, lost_at: Timestamp) -> bool {
     checks.peek().is_none() || checks.any(|check| check.last > lost_at && check.failures_in_row == 0)
 }
 
-/// Whether a list would drop no unknown server, and add no unchecked host. `None` if no balancer reports its servers by host names.
+/// Returns whether sending the member list would drop no unknown server, and add no unchecked host. Returns `None` if no balancer reports
+/// its servers by host names.
 fn do_balancers_agree(
     state: &State,
     cluster: &Name,

@@ -16,13 +16,13 @@ use crate::State;
 use crate::balancing::{balancers, verdict};
 use crate::scaling::{ownership, places, shrinking, versioned};
 
-/// The clusters that the planner looks after.
+/// Returns the clusters that the planner manages.
 pub fn planned_clusters(state: &State) -> Vec<Name> {
     let names = state.objects_of(Kind::Cluster).map(|(name, _)| name);
     names.filter(|name| is_planned(state, name)).cloned().collect()
 }
 
-/// Whether the planner looks after a cluster.
+/// Returns whether the planner manages a cluster.
 pub fn is_planned(state: &State, cluster: &Name) -> bool {
     versioned::is_planned(state, cluster)
 }

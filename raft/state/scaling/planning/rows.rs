@@ -10,7 +10,7 @@ use crate::balancing::host::Host;
 
 pub(super) struct HostRows<'a> {
     pub(super) name: &'a Name,
-    /// `None` for a machine that has no host yet.
+    /// The host's object. It is `None` for a machine that has no host yet.
     pub(super) object: Option<&'a Arc<Object>>,
     pub(super) row: &'a Host,
     pub(super) machine: Option<&'a Arc<Machine>>,
