@@ -21,7 +21,7 @@ pub struct Alert {
     pub labels: BTreeMap<String, String>,
     /// Texts for people, with their templates filled in.
     pub annotations: BTreeMap<String, String>,
-    /// The bits of the value, so that NaN equals itself.
+    /// The value is stored as its bits, so that NaN equals itself.
     value: Option<u64>,
     /// The node that it is about.
     pub node: Option<Name>,
@@ -30,16 +30,16 @@ pub struct Alert {
     /// If set, the alert has not been measured since this time. It stays active only because no reading has shown a recovery.
     #[since(INCIDENTS)]
     pub unmeasured_since: Option<Timestamp>,
-    /// For people: one of the series that have not been measured since then.
+    /// Names one of the series that have had no sample since `unmeasured_since`. It is only shown to people.
     #[since(PLANS)]
     pub missing: Option<String>,
-    /// Its check has passed since this time, which is too short to count as a recovery.
+    /// The alert's check has passed since this time, but not yet for long enough to count as a recovery.
     #[since(PLANS)]
     pub passing_since: Option<Timestamp>,
     /// Whether its check has passed, and then failed again.
     #[since(PLANS)]
     pub has_relapsed: bool,
-    /// What the inputs of its expression prove about it.
+    /// Says what kind of data the alert's expression reads, if its inputs prove that.
     #[since(PLANS)]
     pub signal: Option<Signal>,
 }
@@ -56,9 +56,9 @@ pub enum Signal {
 }
 
 impl Alert {
-    /// The most bytes of all labels and annotations together.
+    /// The labels and annotations of an alert may have at most this many bytes in total.
     pub const BYTES_MAX: usize = 16 << 10;
-    /// The most alerts of one trigger with an expression.
+    /// A trigger with an expression may have at most this many alerts.
     pub const PER_TRIGGER_MAX: usize = 20_000;
 
     /// Creates an alert without annotations, host or cluster.
@@ -66,7 +66,7 @@ impl Alert {
         Alert { labels, value: value.map(f64::to_bits), ..Alert::default() }
     }
 
-    /// `None` if it is about missing data.
+    /// Returns the measured value, or `None` if the alert is about missing data.
     pub fn value(&self) -> Option<f64> {
         self.value.map(f64::from_bits)
     }
@@ -169,7 +169,7 @@ pub fn alerts_counter(trigger: &Name) -> String {
     format!("{ALERTS_COUNTER}{trigger}")
 }
 
-/// The trigger, if `counter` is an [`alerts_counter`].
+/// Returns the name of the trigger, if `counter` was made by [`alerts_counter`].
 pub fn trigger_of_counter(counter: &str) -> Option<Name> {
     Name::new(counter.strip_prefix(ALERTS_COUNTER)?).ok()
 }

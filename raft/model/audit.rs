@@ -23,30 +23,31 @@ pub struct Link {
     pub number: u64,
     /// The hash of the event before it.
     pub previous: ChainHash,
-    /// The hash of all that [`ChainedFields`] does not name. It is stored, so that it stays the same if a later version encodes
-    /// these things in another way.
+    /// The hash of the event's fields that are not in [`ChainedFields`]. It is stored, so that it stays the same if a later version
+    /// encodes these fields differently.
     pub details: ChainHash,
-    /// Its own hash.
+    /// The hash of this event.
     pub hash: ChainHash,
 }
 
-/// What the hash of an event is computed from. An export has all of it, so it can be checked without the control plane.
+/// The fields from which the hash of an event is computed. An export contains all of them, so it can be verified without the control
+/// plane.
 pub struct ChainedFields<'a> {
-    /// [`Link::number`].
+    /// The event's position in the audit trail ([`Link::number`]).
     pub number: u64,
-    /// [`Link::previous`].
+    /// The hash of the previous event ([`Link::previous`]).
     pub previous: ChainHash,
-    /// [`Link::details`].
+    /// The hash of the event's other fields ([`Link::details`]).
     pub details: ChainHash,
     /// The time, in ms since the Unix epoch.
     pub at: i64,
-    /// Such as `user/ada`.
+    /// Who caused the event, such as `user/ada`.
     pub actor: &'a str,
-    /// Empty if there is none.
+    /// The address of the client, or an empty string if the event has none.
     pub address: &'a str,
-    /// Empty if there is none.
+    /// The name of the request's token, or an empty string if the event has none.
     pub token: &'a str,
-    /// The only text that may contain line breaks, so it comes last.
+    /// The message comes last, because it is the only field that may contain line breaks.
     pub message: &'a str,
 }
 
@@ -91,7 +92,7 @@ pub enum Revision {
     Settings(Arc<(Settings, Settings)>),
     /// The steps of a run that was started. The run itself is not kept for as long.
     Steps(Vec<StartedStep>),
-    /// All settings before and after, if not only basic ones have changed.
+    /// All settings before and after the change. This variant is used if more than the basic settings have changed.
     #[since(TAGS)]
     PlaneSettings(Arc<(Settings, Settings)>),
 }
@@ -108,12 +109,12 @@ pub struct StartedStep {
 }
 
 impl Revision {
-    /// The largest content of a file that is kept. Of a larger one, the size and the hash are kept.
+    /// A revision keeps a file's content up to this size. For a larger file, it keeps only the size and the hash.
     const CONTENT_BYTES_MAX: usize = 16 << 10;
-    /// The largest object that is kept.
+    /// An object that is larger than this gets no revision.
     const OBJECT_BYTES_MAX: usize = 128 << 10;
 
-    /// What is kept in place of the content of a large file.
+    /// Returns the text that a revision stores instead of the content of a large file.
     pub fn summary_of(content: &[u8]) -> String {
         format!("({} bytes with SHA-256 {})", content.len(), hex::encode(sha256(&[content])))
     }
@@ -131,7 +132,7 @@ impl Revision {
         before.spec.sealed(name) == after.spec.sealed(name)
     }
 
-    /// `None` if the steps are too large.
+    /// Creates the revision for the steps of a started run. Returns `None` if they are too large to keep.
     pub fn of_steps<'a>(steps: impl Iterator<Item = (&'a RunStep, &'a Arc<Action>)>) -> Option<Revision> {
         let steps: Vec<StartedStep> = steps
             .filter(|(step, _)| !step.is_inner)
@@ -140,7 +141,7 @@ impl Revision {
         (rscaler_codec::size_plain(&steps) <= Self::OBJECT_BYTES_MAX).then_some(Revision::Steps(steps))
     }
 
-    /// `None` if the object is too large.
+    /// Creates the revision for a change of an object. Returns `None` if the object is too large to keep.
     pub fn of_object(before: Option<&Arc<Object>>, after: Option<&Arc<Object>>) -> Option<Revision> {
         let masked_before = before.map(|object| masked(object, None));
         let masked_after = after.map(|object| masked(object, before));
@@ -161,8 +162,8 @@ fn started_step(step: &RunStep, action: &Arc<Action>) -> StartedStep {
     StartedStep { inline: step.action.is_none().then(|| Arc::clone(action)), with }
 }
 
-/// An object without anything secret or large. A sealed value becomes an empty one, or one of a single byte if it differs
-/// from that of `earlier`. So comparing the two still shows that it has changed.
+/// Returns a copy of the object without secrets and large file content. Each sealed value becomes empty, or a single byte if it differs
+/// from the value in `earlier`. So a comparison of the two copies still shows that the value has changed.
 fn masked(object: &Arc<Object>, earlier: Option<&Arc<Object>>) -> Arc<Object> {
     let mut spec = object.spec.clone();
     let mut earlier = earlier.map(|earlier| earlier.spec.clone());

@@ -21,15 +21,15 @@ pub struct CheckStatus {
     pub failures_total: u64,
     /// The script's output, as last reported.
     pub output: Option<CheckOutput>,
-    /// The quota that last kept some of its series from being created, and when.
+    /// The quota that last prevented the creation of series of this counter, and when that happened.
     pub full: Option<(QuotaExceeded, Timestamp)>,
 }
 
 impl CheckStatus {
-    /// For how long a quota is reported as full after a series was refused.
+    /// A quota is reported as full for this long after it has refused a series.
     const FULL_FOR: Duration = Duration::from_secs(600);
 
-    /// The status of a counter without reports.
+    /// Creates the status of a counter for which no reading has been reported yet.
     pub fn new(last: Timestamp) -> CheckStatus {
         CheckStatus { last, failure: None, failures_in_row: 0, failures_total: 0, output: None, full: None }
     }
@@ -62,7 +62,7 @@ impl CheckStatus {
             3 => "unknown",
             _ => return None,
         };
-        // A plugin that crashes says why only on standard error.
+        // Use standard error if standard output is empty, because a plugin that crashes prints the reason only there.
         let printed = if output.stdout.trim_ascii().is_empty() { &output.stderr } else { &output.stdout };
         let printed = String::from_utf8_lossy(printed);
         let text = match printed.trim() {
@@ -72,7 +72,7 @@ impl CheckStatus {
         Some((state, text.to_string()))
     }
 
-    /// The quota that keeps some of its series from being created at `now`, if one does.
+    /// Returns the quota that prevents the creation of new series of this counter at `now`, if there is one.
     pub fn full_at(&self, now: Timestamp) -> Option<QuotaExceeded> {
         self.full.filter(|(_, at)| now.since(*at) < Self::FULL_FOR).map(|(full, _)| full)
     }
@@ -112,8 +112,8 @@ pub enum FailureKind {
     Threw,
     /// A URL did not answer, or answered with an error status. This does not show whether the host is up.
     Http,
-    /// Samples were stored, but something that should be watched is not: a limit has cut the reading, a part of the host did not
-    /// answer, or a probe has failed.
+    /// Samples were stored, but the reading is incomplete: a limit has truncated it, a part of the host did not answer, or a probe has
+    /// failed.
     #[since(crate::level::LIVE_SERIES)]
     Incomplete,
 }
@@ -142,7 +142,7 @@ impl CheckOutput {
 }
 
 impl FailureKind {
-    /// Whether the reading has yielded samples all the same.
+    /// Returns whether a reading with this kind of failure still yields samples.
     pub fn has_samples(self) -> bool {
         matches!(self, FailureKind::Partly | FailureKind::Incomplete)
     }

@@ -25,11 +25,12 @@ pub struct Event {
     pub origin: Origin,
     /// The type of the event and the object that it is about.
     pub kind: EventKind,
-    /// The sentence that release 0.3.0 wrote. Hashes cover it, so its wording never changes.
+    /// The event as a sentence, in the wording of release 0.3.0. The wording must never change, because the hashes of the audit trail
+    /// include it.
     pub message: String,
     /// What a person has changed, before and after.
     pub revision: Option<Revision>,
-    /// Set if it belongs to the audit trail.
+    /// The event's position in the audit trail. It is `None` if the event is not part of the trail.
     pub link: Option<Box<Link>>,
     /// What happened. Older events have none, so read it with [`facts::of`].
     #[since(FACTS)]
@@ -68,7 +69,7 @@ impl Event {
         }
     }
 
-    /// The source that the event counts for.
+    /// Returns the source whose share of the space for events this event uses.
     pub fn source(&self) -> EventSource {
         if let Some(fact) = &self.fact
             && matches!(fact.kind, FactType::IncidentOpened | FactType::IncidentEnded)
@@ -133,7 +134,7 @@ impl Actor {
         !matches!(self, Actor::System | Actor::Peer(_))
     }
 
-    /// A client within a sentence, such as ``user `ada` ``.
+    /// Returns how a sentence names this client, such as ``user `ada` ``.
     pub fn in_words(&self) -> String {
         match self {
             Actor::User(name) => format!("user `{name}`"),
@@ -144,7 +145,7 @@ impl Actor {
     }
 }
 
-/// As the API shows it, such as `user/ada`. The hashes of the audit trail depend on this form.
+/// Formats the actor as the API shows it, such as `user/ada`. The hashes of the audit trail depend on this form.
 impl fmt::Display for Actor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -166,7 +167,7 @@ pub struct Origin {
     /// The client's address, as the peer that received the API request saw it. It may be that of a proxy. `None` if the
     /// request did not come through the API.
     pub address: Option<IpAddr>,
-    /// The name of the token of the login or browser session that the request came with, if it did.
+    /// If the request came with the token of a login or a browser session, this is the name of that token.
     pub login: Option<Name>,
 }
 
@@ -245,7 +246,7 @@ pub enum EventKind {
     LoginFailed(Option<Name>),
     /// The machine of a node came into service, is replaced or was deleted.
     Machine(Name),
-    /// A cluster should have another number of nodes.
+    /// The desired number of nodes of a cluster has changed.
     Scaled(Name),
     /// A run was paused, resumed or cancelled, or one of its steps needs approval or was decided on.
     RunChanged(RunId),
@@ -253,7 +254,7 @@ pub enum EventKind {
     ScheduleSkipped(Name),
     /// A person has acknowledged what a trigger has reported.
     TriggerAcknowledged(Name),
-    /// No run could be started for a message about this object.
+    /// A notification about this object was dropped, because no run could be started to send it.
     NotificationDropped(Kind, Name),
     /// A person has cancelled a task, or sent an answer to its question.
     TaskChanged(TaskId),

@@ -5,13 +5,13 @@ use serde::{Deserialize, Serialize};
 use super::{Name, SeriesId, Timestamp, stored};
 use rscaler_series::former_place;
 
-/// A node that was removed, or has moved to another cluster. It is kept for as long as it has samples of the time before.
+/// A node that was removed, or has moved to another cluster. This record is kept as long as samples from before its departure exist.
 #[stored(fields = 8)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct FormerNode {
-    /// Other nodes may have had this name before or after it.
+    /// The node's name. Other nodes may have had the same name earlier or later.
     pub name: Name,
-    /// Counts all departures, from 1.
+    /// The sequence number of this departure among those of all nodes, starting at 1.
     pub number: u64,
     /// The cluster that it has left.
     pub cluster: Name,
@@ -23,7 +23,7 @@ pub struct FormerNode {
     pub joined: Timestamp,
     /// When it left the cluster.
     pub left: Timestamp,
-    /// Set until all of its series are renamed. They are those of its name with lower ids.
+    /// The series that have this node's name and a lower id than this must still be renamed. It is `None` once all are renamed.
     pub renamed_below: Option<SeriesId>,
 }
 

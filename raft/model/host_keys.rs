@@ -12,7 +12,7 @@ pub struct HostPath(pub Vec<(String, u16)>);
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RecordedKeys {
-    /// The host that they belong to. It may no longer be the node's host, if the node's address was changed.
+    /// The host that the keys belong to. If the node's address was changed, this may no longer be the node's host.
     pub path: HostPath,
     /// The keys in OpenSSH's public key format, without comments.
     pub keys: Vec<String>,

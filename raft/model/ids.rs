@@ -84,7 +84,7 @@ impl RequestId {
         RequestId((name << u32::BITS | asked as u128) & !Self::PASSING)
     }
 
-    /// The ids of all requests with the same name, whatever their content.
+    /// Returns the range of ids of all requests that have the same name as this one, regardless of their content.
     pub const fn of_the_same_name(self) -> RangeInclusive<RequestId> {
         RequestId(self.0 & !(u32::MAX as u128))..=RequestId(self.0 | u32::MAX as u128)
     }

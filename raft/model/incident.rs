@@ -10,7 +10,7 @@ use crate::{
     stored,
 };
 
-/// One trigger's firing on one host, or else on a cluster or the control plane. It outlives its alerts and its runs.
+/// The record of one trigger's firing on one host, on a cluster or on the control plane. It is kept longer than its alerts and its runs.
 #[stored(fields = 10)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Incident {
@@ -19,9 +19,9 @@ pub struct Incident {
     /// The first of its most severe alerts, which also gives the incident's host and cluster. Of the annotations, only the
     /// summary is kept.
     pub alert: Alert,
-    /// Since when the condition held.
+    /// When the trigger's condition began to hold.
     pub began: Timestamp,
-    /// When it had held for long enough.
+    /// When the trigger fired, because its condition had held for long enough.
     pub fired: Timestamp,
     /// When and how its last alert has ended.
     pub end: Option<(Timestamp, IncidentEnd)>,
@@ -29,19 +29,20 @@ pub struct Incident {
     pub is_final: bool,
     /// The acknowledgement of the person who handles the incident, if there is one.
     pub acknowledged: Option<Acknowledgement>,
-    /// `None` before the first message about it.
+    /// The state of the incident's notifications. It is `None` until the first message is sent.
     pub paging: Option<Paging>,
     /// The timeline of the incident. If it grows too long, entries in the middle are removed.
     pub entries: Vec<IncidentEntry>,
     /// The number of entries that were removed from `entries`.
     pub left_out: u32,
-    /// Whether it is only about the check or site of its alert. All other alerts of a trigger at one place share an incident.
+    /// Whether the incident covers only the check or site that its alert is about. Otherwise, all alerts of a trigger on the same host or
+    /// cluster share one incident.
     #[since(crate::level::PLANS)]
     pub is_of_check: bool,
-    /// The last runs on its host in the day before it fired, newest first.
+    /// The latest runs on the incident's host in the day before the trigger fired, newest first.
     #[since(crate::level::HOST_HISTORY)]
     pub earlier_runs: Vec<crate::HostRun>,
-    /// What its trigger was watching when it fired. `None` for a built-in trigger, and if there was no room for it.
+    /// The condition that the trigger had when it fired. It is `None` for a built-in trigger, or if there was no room to store it.
     #[since(crate::level::KEPT_CRITERIA)]
     pub criterion: Option<Criterion>,
     /// Why none of its alerts is sent to the receivers. If the incident has ended, this is the reason that applied at its end.
@@ -57,7 +58,7 @@ pub enum Silence {
     Mute(Name),
     /// A run drains its host. `None` if the drain has ended, but too recently for new readings.
     Drain(Option<RunId>),
-    /// Another alert explains it.
+    /// Another alert reports the cause of this one.
     Cause {
         /// The trigger of that alert.
         trigger: Name,
@@ -66,11 +67,11 @@ pub enum Silence {
     },
     /// SSH fails at this jump host, which is muted and has no alert.
     MutedJumpHost(Name),
-    /// Another peer gets an answer from its host or site.
+    /// Another peer can reach the alert's host or site.
     SecondOpinion,
 }
 
-/// The words after "because of". `apply` stores them in timelines, so a change needs a feature level.
+/// Formats the reason as the words that follow "because of". `apply` stores them in timelines, so changing them needs a new feature level.
 impl fmt::Display for Silence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -104,11 +105,11 @@ pub struct Criterion {
 #[stored(variants = 2, fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum CriterionTest {
-    /// PromQL.
+    /// The trigger evaluates this PromQL expression.
     Expression(String),
     /// Thresholds on counters.
     Thresholds {
-        /// 1 to 16.
+        /// The conditions, of which there are 1 to 16.
         when: Vec<Condition>,
         /// How the series of the cluster are combined.
         aggregate: Aggregate,
@@ -149,11 +150,10 @@ pub struct Paging {
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct IncidentEntry {
-    /// When that was.
+    /// When it happened.
     pub at: Timestamp,
-    /// What kind of thing it is.
     pub kind: EntryKind,
-    /// One line for people. For a message, the name of its receiver.
+    /// One line that describes the entry to people. If the entry is about a message, this is the name of the receiver.
     pub text: String,
     /// The run of a release, a repair or a message.
     pub run: Option<RunId>,
@@ -167,7 +167,7 @@ pub struct IncidentEntry {
 #[stored(variants = 10)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum EntryKind {
-    /// A release to its cluster, in the day before.
+    /// A release was made to the incident's cluster in the day before the incident.
     Release,
     /// One of its alerts has fired.
     Fired,
@@ -197,12 +197,12 @@ impl IncidentEntry {
 }
 
 impl Incident {
-    /// The most entries of an incident.
+    /// An incident keeps at most this many entries.
     const ENTRIES_MAX: usize = 60;
-    /// How many of the first entries stay in any case.
+    /// This many entries at the start of the timeline are never removed.
     pub const FIRST_KEPT: usize = 20;
 
-    /// Adds an entry, and makes room for it.
+    /// Appends an entry. If the timeline is full, it first removes the oldest entry after those that are always kept.
     pub fn add(&mut self, entry: IncidentEntry) {
         if self.entries.len() >= Self::ENTRIES_MAX {
             self.entries.remove(Self::FIRST_KEPT);

@@ -4,7 +4,7 @@
 //! events. Nothing here does I/O or reads a clock. Nearly all types are stored and sent, so their variants and fields are
 //! the format: `raft/DESIGN.md` says how to change it.
 
-// The code that `#[stored]` generates names this crate.
+// This alias is needed because the code that `#[stored]` generates refers to this crate by its name.
 extern crate self as rscaler_model;
 
 mod alert;

@@ -39,7 +39,6 @@ impl Name {
         Name::new("0").expect("`0` follows the grammar of names")
     }
 
-    /// The name as text.
     pub fn as_str(&self) -> &str {
         &self.0
     }

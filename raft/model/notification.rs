@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 use super::level::ALERTS;
 use super::{Actor, DAY, Kind, Name, References, RunId, SeriesKey, Timestamp, ValidationErrors, stored};
 
-/// The most entries of a list of receivers, or of other triggers.
+/// A list of receivers, or of other triggers, may have at most this many entries.
 const NAMES_MAX: usize = 16;
 
 /// Defines whom a trigger notifies, and when.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Notify {
-    /// The actions that send its messages. `None` for those of the settings.
+    /// The actions that send the trigger's messages. With `None`, the actions in the control plane's settings are used.
     pub to: Option<Vec<Name>>,
     /// How long changes are collected before they are sent in one message.
     pub group_wait: Duration,
@@ -22,24 +22,24 @@ pub struct Notify {
     pub repeat: Option<Duration>,
     /// The additional receivers that are notified if nobody acknowledges.
     pub escalate: Option<Escalation>,
-    /// It sends nothing about a node for which one of these triggers fires.
+    /// The trigger sends no message about a node while one of these triggers fires for that node.
     pub depends_on: Vec<Name>,
-    /// With this many changes in an hour, an alarm counts as flapping. 0 for never.
+    /// An alarm counts as flapping if it changes this many times in an hour. The value 0 turns this off.
     pub flapping: u8,
 }
 
-/// Further receivers.
+/// Defines who else is notified if nobody acknowledges a message in time.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Escalation {
-    /// The time since the first message.
+    /// The escalation begins this long after the first message.
     pub after: Duration,
-    /// The actions that then send all messages, too.
+    /// After the escalation, these actions also send all messages.
     pub to: Vec<Name>,
 }
 
 impl Notify {
-    /// The lists of actions that it names, each with its field.
+    /// Returns both lists of receiving actions, each with the name of its field.
     pub fn receivers(&self) -> [(&'static str, &[Name]); 2] {
         let further = self.escalate.as_ref().map_or(&[][..], |escalation| &escalation.to);
         [("/notify", self.to.as_deref().unwrap_or_default()), ("/escalate/to", further)]
@@ -71,7 +71,7 @@ impl Notify {
     }
 }
 
-/// What a message says. Each receiver gets it by a run of its own.
+/// The content of a message. A separate run sends it to each receiver.
 #[stored(fields = 10)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Notification {
@@ -79,17 +79,17 @@ pub struct Notification {
     pub source: (Kind, Name),
     /// The cluster that it is about.
     pub cluster: Option<Name>,
-    /// How things stand now.
+    /// The current status of the trigger or the runs that the message is about.
     pub status: Status,
     /// Why it is sent.
     pub occasion: Occasion,
-    /// The same for all messages from the first firing to the recovery.
+    /// Identifies the incident: all messages from the first firing to the recovery have the same value.
     pub incident: Timestamp,
-    /// All that fires, including what earlier messages have named.
+    /// All alarms that are firing, including those that earlier messages have reported.
     pub firing: Named,
-    /// What has recovered since the last message.
+    /// The alarms that have recovered since the last message.
     pub recovered: Named,
-    /// What has begun to flap since then.
+    /// The alarms that have begun to flap since the last message.
     pub flapping: Named,
     /// The first few of the firings or failures.
     pub details: Vec<Detail>,
@@ -103,11 +103,11 @@ pub struct Notification {
 pub enum Status {
     /// The trigger fires.
     Firing,
-    /// It fires nowhere any more.
+    /// The trigger no longer fires on any host or cluster.
     Recovered,
-    /// Runs that nobody started have failed.
+    /// Runs that were started automatically have failed.
     Failed,
-    /// Runs that nobody started wait for an approval.
+    /// Runs that were started automatically wait for an approval.
     #[since(ALERTS)]
     Waiting,
 }
@@ -125,28 +125,28 @@ impl Status {
 pub enum Occasion {
     /// Something has changed.
     Change,
-    /// It has fired, and was over before the first message.
+    /// The trigger fired, and recovered before the first message was sent.
     Brief,
-    /// It still lasts.
+    /// The message is a reminder that the problem continues.
     Repeat,
-    /// Nobody has acknowledged it in time.
+    /// Nobody has acknowledged the problem in time.
     Escalation,
-    /// It has not recovered, but the trigger has stopped watching it.
+    /// The problem has not recovered, but the trigger no longer monitors it.
     Unwatched,
-    /// A step of the trigger sends it. No recovery follows.
+    /// A step of the trigger sends the message. No message about a recovery follows.
     Step,
     /// The trigger has started as many runs as it may, and leaves further alerts to a person.
     #[since(ALERTS)]
     GaveUp,
 }
 
-/// Some alarms of a trigger.
+/// A number of alarms of a trigger, with the names of their first few nodes.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Named {
-    /// How many there are.
+    /// The total number of alarms.
     pub count: u32,
-    /// The first of their nodes. An alarm about the whole cluster has none.
+    /// The nodes of the first few alarms. An alarm about the whole cluster adds no node.
     pub nodes: Vec<Name>,
 }
 
@@ -158,7 +158,7 @@ pub struct Detail {
     pub node: Option<Name>,
     /// What was measured, or what has failed.
     pub text: String,
-    /// When that was.
+    /// When the trigger fired or the run failed.
     pub at: Timestamp,
     /// The series that made the trigger fire.
     pub series: Option<SeriesKey>,
@@ -174,7 +174,7 @@ pub struct Acknowledgement {
     pub by: Actor,
     /// The time of the acknowledgement.
     pub at: Timestamp,
-    /// What they want others to know.
+    /// The person's note for other users.
     pub note: String,
 }
 
@@ -189,12 +189,12 @@ impl Named {
         }
     }
 
-    /// ` on web01`, ` on 7 hosts`, or nothing for a whole cluster.
+    /// Returns the part of a title that says where the alarms are: ` on web01`, ` on 7 hosts`, or nothing for a whole cluster.
     fn place(&self) -> String {
         match &self.nodes[..] {
             [] => String::new(),
             [node] => format!(" on {node}"),
-            // The count also has the alerts of whole clusters.
+            // Use the length of the list while it is complete, because `count` also includes alerts about whole clusters.
             nodes if nodes.len() < Named::NODES_MAX => format!(" on {} hosts", nodes.len()),
             _ => format!(" on {} hosts", self.count),
         }
@@ -202,12 +202,12 @@ impl Named {
 }
 
 impl Notification {
-    /// The most entries of `details`.
+    /// `details` has at most this many entries.
     pub const DETAILS_MAX: usize = 10;
-    /// The most actions that one list names as receivers.
+    /// One list of receivers may name at most this many actions.
     pub const RECEIVERS_MAX: usize = NAMES_MAX;
 
-    /// A message that says nothing yet.
+    /// Creates a notification that has no alarms and no details yet.
     pub fn new(
         source: (Kind, Name),
         cluster: Option<Name>,

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-/// The document that an object follows, and the release that it has caught up with: `redis/redis-down@0.4.0`.
+/// This label names the pack document that an object follows, and the release that the object was last updated to, such as
+/// `redis/redis-down@0.4.0`.
 pub const REFERENCE: &str = "rscaler/pack";
-/// With the value `true`, no upgrade changes the object.
+/// If this label has the value `true`, upgrades do not change the object.
 pub const PINNED: &str = "rscaler/pinned";
 
-/// Whether a label is one of these two.
+/// Returns whether `label` is `rscaler/pack` or `rscaler/pinned`.
 pub fn contains(label: &str) -> bool {
     label == REFERENCE || label == PINNED
 }

@@ -39,7 +39,7 @@ pub struct KeyInUse {
     pub current_digest: Option<[u8; 32]>,
     /// Number of the key that is to be used next; equal to `current` if no replacement is in progress.
     pub wanted: u32,
-    /// Its digest, once a peer has made the key.
+    /// The digest of the wanted key. It is `None` until a peer has generated that key.
     pub wanted_digest: Option<[u8; 32]>,
 }
 
@@ -96,7 +96,7 @@ pub struct Capabilities {
 }
 
 impl Capabilities {
-    /// It can collect counters of nodes.
+    /// The peer can collect the counters of nodes.
     pub const SSH: &str = "ssh";
     /// It can talk to JVMs over RMI, because it has a Java runtime.
     pub const JMX: &str = "jmx";
@@ -119,7 +119,7 @@ impl Capabilities {
         self.work.contains(work)
     }
 
-    /// How many of the capabilities in `needs` it has.
+    /// Returns how many of the capabilities in `needs` the peer has.
     pub fn count(&self, needs: &Needs) -> usize {
         needs.intersection(&self.work).count()
     }
@@ -143,7 +143,7 @@ pub struct Session {
     /// A new leader has extended the session, and the peer has not renewed it since. It is not extended again before that.
     /// Otherwise a dead peer could keep its work during a series of elections.
     pub extended: bool,
-    /// What it can do.
+    /// The kinds of work that the peer can do, and how much of it.
     pub capabilities: Capabilities,
     /// The peer gets no new work, because it is about to stop or was removed.
     pub draining: bool,

@@ -16,7 +16,7 @@ pub type Digest = [u8; 32];
 pub struct Piece {
     /// When it was stored. If no version uses it an hour later, it is deleted.
     pub added: Elapsed,
-    /// At most [`Piece::BYTES_MAX`].
+    /// The bytes of the piece, at most [`Piece::BYTES_MAX`].
     #[serde(with = "rscaler_codec::bytes")]
     pub content: Arc<[u8]>,
 }
@@ -41,8 +41,8 @@ pub struct ProjectVersion {
     pub number: u64,
     /// Identifies its pieces; see `rscaler_state::State::project_pieces`.
     pub content: Digest,
-    /// When it was stored, and the time of change of its files. At least a second after that of the version before it: programs
-    /// such as rsync take a file with the same size and second for unchanged.
+    /// When the version was stored. This is also the modification time of its files. It is at least a second later than that of the
+    /// previous version, because programs such as rsync treat a file with the same size and second as unchanged.
     pub at: Timestamp,
     /// Who has pushed it, or the peer that has fetched it.
     pub by: Actor,
@@ -50,19 +50,19 @@ pub struct ProjectVersion {
     pub files: u32,
     /// The size of these files.
     pub bytes: u64,
-    /// `None` if it was pushed.
+    /// The commit that the version was fetched from. It is `None` if the version was pushed.
     pub commit: Option<Commit>,
 }
 
 impl ProjectVersion {
     /// The largest archive, in bytes.
     pub const PACKED_BYTES_MAX: usize = 64 * MIB;
-    /// The most pieces of an archive.
+    /// An archive may have at most this many pieces.
     pub const PIECES_MAX: usize = 4096;
     /// How many versions of a project are kept.
     pub const KEPT_MAX: usize = 10;
 
-    /// Whether it comes from where the project gets its files now.
+    /// Returns whether the version was fetched from the repository and ref that `git` names. It is always true if `git` is `None`.
     pub fn is_from(&self, git: Option<&GitSource>) -> bool {
         git.is_none_or(|git| {
             let commit = self.commit.as_ref();
@@ -77,17 +77,17 @@ impl ProjectVersion {
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Commit {
-    /// [`GitSource::repository`] at that time.
+    /// The project's [`GitSource::repository`] when the commit was fetched.
     pub repository: String,
-    /// [`GitSource::reference`] at that time.
+    /// The project's [`GitSource::reference`] when the commit was fetched.
     pub reference: Option<String>,
-    /// In hexadecimal digits.
+    /// The commit hash, in hexadecimal digits.
     pub hash: String,
     /// The first line of its message.
     pub subject: String,
 }
 
-/// What the state knows of a project besides its object.
+/// The data that the state keeps about a project in addition to its configuration object.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct ProjectHistory {
@@ -103,8 +103,8 @@ pub struct ProjectHistory {
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct UsedVersion {
-    /// A copy, because the project may forget this version before the run is deleted.
+    /// The run keeps its own copy, because the project may delete this version before the run is deleted.
     pub version: ProjectVersion,
-    /// Why the repository could not be fetched for this run, if it had to be.
+    /// If the run had to fetch the repository and that failed, this is the reason.
     pub stale: Option<String>,
 }

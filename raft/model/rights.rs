@@ -8,7 +8,7 @@ use super::{
     Kind, LabelCondition, LabelSelector, Name, References, ValidationErrors, level, old_forms, stored,
 };
 
-/// The most grants, groups, and clusters or conditions of a grant.
+/// Rights may have at most this many grants and groups, and a grant at most this many clusters and label conditions.
 const PARTS_MAX: usize = 32;
 
 /// Each role includes the rights of the ones before it.
@@ -23,7 +23,7 @@ pub enum Role {
     Admin,
 }
 
-/// Something that a request needs.
+/// A permission that a request needs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Right {
     /// This role, or a higher one.
@@ -38,15 +38,15 @@ pub enum Right {
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Rights {
-    /// What holds for the whole control plane. It is not limited.
+    /// The grant that applies to the whole control plane, without limits.
     pub everywhere: Option<Grant>,
-    /// What holds for some clusters or labels.
+    /// The grants that apply only to some clusters or labels.
     pub limited: Vec<Grant>,
-    /// The groups whose grants count, too. A group has none.
+    /// The grants of these groups also apply. For the rights of a group, the list is empty.
     pub groups: Vec<Name>,
 }
 
-/// A role with further rights, and where they hold.
+/// A role and additional rights, with the places where they apply.
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Grant {
@@ -56,41 +56,43 @@ pub struct Grant {
     pub terminals: bool,
     /// Whether it gives [`Right::Secrets`].
     pub secrets: bool,
-    /// It holds in any of these. Empty: in all clusters, and outside of them.
+    /// The grant applies in each of these clusters. If the list is empty, it applies in all clusters and outside them.
     pub clusters: Vec<Name>,
-    /// It holds for what has these labels. There are no negations, so a grant that covers a cluster covers all that is in it.
+    /// The grant applies to objects that have these labels. Negations are not allowed, so a grant that covers a cluster covers everything
+    /// in it.
     pub labels: LabelSelector,
-    /// It holds only for these jobs and their runs. Empty: for all things. Any peer can read them, but one that knows no jobs
-    /// lets such a grant cover nothing.
+    /// The grant applies only to these jobs and their runs. An empty list sets no such limit. Every peer can read the list, but on a peer
+    /// that does not support jobs, such a grant covers nothing.
     #[since(level::FIRST, within = labels as old_forms::LabelsAndJobs)]
     pub jobs: Vec<Name>,
 }
 
-/// Where something is, as far as grants are concerned. The default stands for the whole control plane: only grants without
-/// limits cover it.
+/// The cluster, labels and job of an object, which decide whether a grant covers it. The default stands for the whole control plane, which
+/// only grants without limits cover.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Place<'a> {
     /// The cluster that it belongs to.
     pub cluster: Option<&'a str>,
     /// Its own labels and those of its cluster. A key may come twice.
     pub labels: Vec<(&'a str, &'a str)>,
-    /// The job that it is, or whose run it belongs to.
+    /// The job, if the object is a job or belongs to a run of one.
     pub job: Option<&'a Name>,
 }
 
 impl<'a> Place<'a> {
-    /// The same place with more labels.
+    /// Returns the place with these labels added.
     pub fn labelled(mut self, labels: &'a BTreeMap<String, String>) -> Place<'a> {
         self.labels.extend(labels.iter().map(|(key, value)| (key.as_str(), value.as_str())));
         self
     }
 
-    /// The same place, for a job or one of its runs.
+    /// Returns the place with its job set, for checking access to that job or its runs.
     pub fn of_job(self, job: &'a Name) -> Place<'a> {
         Place { job: Some(job), ..self }
     }
 
-    /// The place of all nodes here that a selector can choose, now or later.
+    /// Returns the place with the exact labels that the selector requires. It stands for all nodes that the selector can choose, now or
+    /// later.
     pub fn selected(mut self, selector: &'a LabelSelector) -> Place<'a> {
         self.labels.extend(selector.0.iter().filter_map(|(key, condition)| match condition {
             LabelCondition::Is(value) => Some((key.as_str(), value.as_str())),

@@ -31,10 +31,10 @@ pub struct Settings {
     /// The counters whose samples get no rollups.
     #[since(ROLLUPS, tag = "PlaneSettings.raw_only")]
     pub raw_only: Vec<Name>,
-    /// The most series. `None` is [`rscaler_series::SERIES_MAX`].
+    /// The maximum number of series. With `None`, it is [`rscaler_series::SERIES_MAX`].
     #[since(LIVE_SERIES, tag = "PlaneSettings.series_max")]
     pub series_max: Option<u32>,
-    /// The most live series of one counter or client on a node. `None` is [`rscaler_series::SERIES_PER_NODE`].
+    /// The maximum number of live series of one counter or client on a node. With `None`, it is [`rscaler_series::SERIES_PER_NODE`].
     #[since(LIVE_SERIES, tag = "PlaneSettings.series_per_node")]
     pub series_per_node: Option<u32>,
     /// Receivers that get only the alerts with certain labels.
@@ -46,10 +46,10 @@ pub struct Settings {
     /// The webhook that is called every minute while a majority of the peers works.
     #[since(ALERTS, tag = "PlaneSettings.heartbeat")]
     pub heartbeat: Option<Name>,
-    /// The `repeat` of triggers that have none.
+    /// The default `repeat` for triggers that do not set their own.
     #[since(INCIDENTS)]
     pub repeat: Option<Duration>,
-    /// The `escalate` of triggers that have none.
+    /// The default `escalate` for triggers that do not set their own.
     #[since(INCIDENTS)]
     pub escalate: Option<Escalation>,
 }
@@ -78,7 +78,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Adds what is wrong with the defaults for reminders.
+    /// Validates the default settings for reminders.
     pub fn check_reminders(&self, errors: &mut ValidationErrors) {
         Notify { repeat: self.repeat, escalate: self.escalate.clone(), ..Notify::default() }.check(errors);
     }

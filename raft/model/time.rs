@@ -57,7 +57,7 @@ pub struct PeerClock {
     pub offset: i64,
     /// When the peer last reported it.
     pub heard: Elapsed,
-    /// When it begins to count: a clock that was set must keep its new time for a while first.
+    /// The clock counts for the agreed time from this moment on. A clock that was set must first keep its new time for a while.
     pub counts_from: Elapsed,
     /// Since when it has differed from the agreed offset.
     pub differs_since: Option<Elapsed>,

@@ -47,9 +47,9 @@ pub enum Phase {
     },
     /// The condition held for long enough. It does not hold now, but the value has not passed `recover` yet.
     Recovering {
-        /// As in [`Phase::Firing`].
+        /// The time of the first sample at which the condition held, as in [`Phase::Firing`].
         held_since: Timestamp,
-        /// As in [`Phase::Firing`].
+        /// The time of the sample at which the condition had held for long enough, as in [`Phase::Firing`].
         since: Timestamp,
         /// Time of the sample at which it stopped holding.
         from: Timestamp,
@@ -136,7 +136,7 @@ pub struct SubjectState {
 }
 
 impl SubjectState {
-    /// A copy in which times after `wall` are replaced by `wall`. For when the wall clock is set back.
+    /// Returns a copy in which times after `wall` are replaced by `wall`. It is used when the wall clock is set back.
     pub fn not_after(self, wall: Timestamp) -> SubjectState {
         let phase = match self.phase {
             Phase::Ok => Phase::Ok,
@@ -176,7 +176,7 @@ pub struct Watched {
 }
 
 impl Watched {
-    /// A copy in which times after `wall` are replaced by `wall`. For when the wall clock is set back.
+    /// Returns a copy in which times after `wall` are replaced by `wall`. It is used when the wall clock is set back.
     pub fn not_after(self, wall: Timestamp) -> Watched {
         Watched {
             from: self.from.min(wall),
@@ -193,7 +193,8 @@ impl Watched {
 pub struct Alarm {
     /// It has fired, and not all of its subjects have recovered since. It does not fire again before that.
     pub raised: bool,
-    /// What keeps it from firing, if its conditions hold. If it is raised: the window that holds back its steps.
+    /// The reason why the alarm does not fire although its conditions hold. If the alarm is already raised, this is the window that holds
+    /// back its steps.
     pub held: Option<Held>,
     /// Time of the sample at which it last fired, or the start of the run if that was delayed by a quota.
     /// [`super::Trigger::cooldown`] starts here.
@@ -223,7 +224,7 @@ pub enum Data {
     /// It has no recent sample, but at most three intervals have passed since samples could first be expected, for example after
     /// the trigger was changed or the control plane resumed.
     Awaited,
-    /// It has had none for three intervals.
+    /// The subject has had no sample for three intervals.
     Missing,
 }
 
@@ -244,14 +245,14 @@ pub struct TriggerReport {
     pub subjects: Vec<SubjectReport>,
     /// The number of subjects that were left out.
     pub more: usize,
-    /// The nodes of those among them that are neither ok nor waiting, each with its worst state.
+    /// The nodes of the subjects that were left out and are neither ok nor waiting. Each node has its worst state.
     pub more_nodes: BTreeMap<Name, Standing>,
 }
 
 impl TriggerReport {
-    /// The most subjects in a report.
+    /// A report lists at most this many subjects.
     pub const SUBJECTS_MAX: usize = 10_000;
-    /// The most subjects and the most alarms in a summary.
+    /// A summary lists at most this many subjects, and at most this many alarms.
     pub const SUMMARY_SUBJECTS_MAX: usize = 50;
 
     /// The report of a trigger that is disabled or has not been started yet.
@@ -309,7 +310,7 @@ pub struct SubjectReport {
 }
 
 impl SubjectReport {
-    /// The most samples of a subject, and of a firing.
+    /// The report of a subject and the record of a firing each have at most this many samples.
     pub const SAMPLES_MAX: usize = 16;
 
     /// The state to show, from phase and data.

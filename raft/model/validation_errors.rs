@@ -41,7 +41,7 @@ impl ValidationErrors {
         }
     }
 
-    /// Checks the labels that something asks of a peer.
+    /// Validates the labels that an object requires a peer to have.
     pub fn peer_labels(&mut self, labels: &BTreeSet<String>) {
         let fits = labels.len() <= 16 && labels.iter().all(|label| Capabilities::is_label(label));
         self.require(fits, "/peer_labels", "at most 16 labels such as `zone=eu-1`");
@@ -70,7 +70,7 @@ impl ValidationErrors {
         );
     }
 
-    /// Checks the field `url`, and returns whether it is right.
+    /// Validates the field `url`, and returns whether it is valid.
     pub(crate) fn http_url(&mut self, url: &str, example: &str) -> bool {
         let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
         let authority = rest.and_then(|rest| rest.split(['/', '?', '#']).next()).unwrap_or_default();

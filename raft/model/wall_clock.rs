@@ -22,14 +22,14 @@ use std::time::Duration;
 
 use crate::{Elapsed, PeerClock, PeerClocks, PeerId, Timestamp};
 
-/// Clocks that differ by no more than this agree. Synchronized clocks differ by much less, but it may take a second until a
-/// peer's report arrives.
+/// Two clocks count as agreeing if they differ by no more than this. Synchronized clocks differ by much less, but a peer's report may take
+/// a second to arrive.
 pub const TOLERANCE: Duration = Duration::from_secs(5);
 /// How long a clock that was set has to keep its new time before it counts.
 pub const SETTLES_AFTER: Duration = Duration::from_secs(60);
-/// Older reports of a clock do not count: their peer no longer has a session.
+/// A report of a clock that is older than this is ignored, because its peer no longer has a session.
 const REPORT_AGE_MAX: Duration = Duration::from_secs(2);
-/// How long the wall clock has to run after a jump before data is deleted that is old by the new time.
+/// After the wall clock has jumped, it must run for this long before data is deleted that is old only by the new time.
 pub const BELIEVED_AFTER: Duration = Duration::from_secs(7 * 24 * 3600);
 /// How long a clock has to differ before this is reported. When the leader changes, clocks seem to differ for a moment.
 const REPORTED_AFTER: Duration = Duration::from_secs(3);
@@ -136,7 +136,7 @@ fn majority(mut offsets: Vec<i64>, voters: usize) -> Option<i64> {
     offsets.sort_unstable();
     let needed = voters / 2 + 1;
     let is_shared = offsets.windows(needed).any(|some| are_near(some[0], some[needed - 1]));
-    // More than half of them are near each other, so the one in the middle is among these.
+    // The median is one of the agreeing offsets, because more than half of all offsets agree.
     is_shared.then(|| offsets[(offsets.len() - 1) / 2])
 }
 

@@ -24,7 +24,7 @@ use crate::{Event, Kind, Name, PeerId, RunId, TaskId, Timestamp, stored};
 pub struct Fact {
     /// What happened.
     pub kind: FactType,
-    /// Why, if the type has several causes.
+    /// Why it happened. It is set only for types of facts that have several possible causes.
     pub cause: Option<FactCause>,
     /// The host that the event is about.
     pub host: Option<Name>,
@@ -108,9 +108,9 @@ pub enum FactDetail {
     ChangesOmitted,
 }
 
-/// The longest text in a stored fact.
+/// A text in a stored fact has at most this many bytes.
 pub const TEXT_BYTES_MAX: usize = 2048;
-/// The longest list in a stored fact.
+/// A list in a stored fact has at most this many items.
 const ITEMS_MAX: usize = 200;
 
 /// The fact of an event. If the event was stored without one, it is derived from the event's kind and message.

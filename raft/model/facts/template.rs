@@ -20,7 +20,7 @@ pub(super) fn split_first(template: &str) -> Option<(Part<'_>, &str)> {
     (!literal.is_empty()).then_some((Part::Literal(literal), rest))
 }
 
-/// Writes the sentence. `None` if a field outside of brackets has no value.
+/// Fills the template with the values of its fields. Returns `None` if a field outside brackets has no value.
 pub fn fill(mut template: &str, value_of: &dyn Fn(&str) -> Option<String>) -> Option<String> {
     let mut sentence = String::new();
     while let Some((part, rest)) = split_first(template) {

@@ -1,6 +1,6 @@
-//! What holds back the repairs and messages of a trigger, and why a step or a task waits.
+//! The reasons why a trigger's repairs and messages are held back, and why a step or a task waits.
 //!
-//! Code decides by these types. [`words`] has their sentences.
+//! Code makes its decisions from these types. [`words`] turns them into sentences.
 
 pub mod words;
 
@@ -47,9 +47,9 @@ pub enum StepWait {
     EarlierRun(Name),
     /// A person has paused the run.
     Paused,
-    /// The log entry has created as many tasks as it may.
+    /// The current log entry has reached its limit of new tasks.
     Throttled,
-    /// This other run drains this host of the same cluster.
+    /// The given run is draining the given host, which is in the same cluster.
     OtherDrain(RunId, Name),
     /// A balancer still lists this host of the batch.
     HostListed(Name),
@@ -57,13 +57,13 @@ pub enum StepWait {
     HostNotBack(Name, NotBack),
     /// Another run still sets up this host.
     HostSettingUp(Name),
-    /// This host still gets an earlier release.
+    /// An earlier release is still being installed on this host.
     HostCatchingUp(Name),
     /// The machine is cordoned.
     MachineCordoned,
     /// A release of the machine's cluster has not ended.
     OpenRelease(Option<RunId>),
-    /// This run gives the machine the release of its cluster.
+    /// This run is installing the cluster's release on the machine.
     MachineCatchingUp(RunId),
     /// A balancer still lists the machine.
     MachineListed,
@@ -71,13 +71,13 @@ pub enum StepWait {
     MachineInBatch(RunId),
     /// The release in this run still has a task on the machine.
     MachineInRelease(RunId),
-    /// No sample shows that the machine is idle.
+    /// The machine counts as busy, because no sample shows that it is idle.
     MachineBusy(Busy),
-    /// Only this sentence was stored, because a peer did not know [`crate::level::FACTS`] yet.
+    /// The reason is stored only as this sentence, because a peer did not support [`crate::level::FACTS`] yet.
     Untyped(String),
     /// The machine's cluster was restored, and does not know yet which hosts serve.
     ClusterRestored,
-    /// The balancers keep this host of the batch, because no other host serves.
+    /// The balancers keep this host of the batch, because it is the only host that still serves requests.
     #[since(crate::level::GUARD)]
     LastServingHost(Name),
     /// The step of a trigger would touch this host, which is muted or cordoned.
@@ -140,9 +140,9 @@ pub enum TaskWait {
     RetryPause(Duration),
     /// Other tasks of the step use up the action's `parallelism` or `batch`.
     Parallelism,
-    /// This host has reached this limit of tasks.
+    /// The given host already runs its maximum number of tasks, which is the given number.
     HostFull(Name, u32),
-    /// No peer takes work.
+    /// No peer accepts new work.
     NoPeer,
     /// No peer that takes work has these labels.
     NoMatchingPeer(Vec<String>),

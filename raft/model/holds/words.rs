@@ -1,6 +1,6 @@
-//! The sentences for holds and waits.
+//! Turns holds and waits into sentences.
 //!
-//! `apply` stores those of [`TriggerHold`] and [`StepWait`] in events and messages, so a change to them needs a feature level.
+//! `apply` stores the sentences for [`TriggerHold`] and [`StepWait`] in events and messages, so changing them needs a new feature level.
 
 use std::fmt;
 
@@ -75,7 +75,7 @@ impl fmt::Display for StepWait {
     }
 }
 
-/// A clause about a host that does not serve yet.
+/// Returns a clause that says why a host is not back in service.
 pub fn not_back(why: NotBack) -> &'static str {
     match why {
         NotBack::NoHealthyReading => "it has had no healthy reading",

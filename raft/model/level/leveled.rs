@@ -36,7 +36,7 @@ macro_rules! of_the_first_level {
 }
 
 of_the_first_level!(bool, u8, u16, u32, u64, u128, i32, i64, f64, str, String, Duration, IpAddr, Name);
-// The series store has formats and versions of its own.
+// These types count as the first level, because the series store versions its formats separately.
 of_the_first_level!(SeriesId, SeriesKey, SampleRow, QuotaExceeded);
 
 /// Each line has the parameters of a type, the type, and an iterator over the levels of a value's parts.

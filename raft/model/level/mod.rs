@@ -18,34 +18,34 @@ pub const FINAL_DOT: u16 = 3;
 pub(crate) const SSH_OPTIONS: u16 = 3;
 /// The samples of a node stay when it is removed. Samples can be deleted, and their disk space can be limited.
 pub const PAST: u16 = 4;
-/// A peer can be asked for the disturbances that it has had. This adds nothing to the log; the level only shows which peers can
-/// be asked.
+/// A peer can be asked which disturbances it has had. This adds nothing to the log; the level only shows which peers understand the
+/// request.
 pub const STEADINESS: u16 = 4;
 /// A session outlasts a stall of its peer, and a command whose peer is lost is resumed by another one.
 pub const STALLS: u16 = 4;
 /// A person can test the script of an action, in a run that has no nodes.
 pub const SCRIPT_TESTS: u16 = 4;
-/// Projects, and actions that work in them.
+/// Adds projects, and actions that run in them.
 pub const PROJECTS: u16 = 4;
 /// An EC2 profile may have a role, a share of on-demand machines, and further settings for addresses, disks and health.
 pub(crate) const EC2_OPTIONS: u16 = 5;
 /// A maintenance window may hold back only messages, or only steps.
 pub const WINDOW_PARTS: u16 = 5;
-/// The zone, the market and the load balancers of a machine are stored, and what it waits for.
+/// The state stores a machine's zone, its market (spot or on-demand), its load balancers, and what it waits for.
 pub const MACHINE_FACTS: u16 = 5;
-/// A receiver can refuse a message for good or postpone it, its trouble is recorded, and Alertmanagers get their alerts again.
+/// A receiver can refuse a message permanently or postpone it, its failures are recorded, and alerts are resent to Alertmanagers.
 pub const DELIVERIES: u16 = 5;
 /// A task can wait for the result of the first task of its step.
 pub const FOLLOWERS: u16 = 5;
-/// Projects leave some room for other objects, and the pieces of a refused upload go sooner.
+/// Projects must leave some storage for other objects, and the pieces of a refused upload are deleted sooner.
 pub const PROJECT_ROOM: u16 = 5;
 /// Series may have labels, or belong to a cluster. Counters may be of the types linux, scrape, remote-write and query.
 pub const LABELS: u16 = 6;
-/// Dashboards, and counters of the peers' own metrics.
+/// Adds dashboards, and counters that store the peers' own metrics.
 pub const DASHBOARDS: u16 = 7;
 /// A person can run the steps of a schedule now.
 pub const SCHEDULES_BY_HAND: u16 = 7;
-/// A trigger needs neither steps nor receivers of its own. Older peers can read such an entry, but refuse it.
+/// A trigger may have neither steps nor receivers of its own. Older peers can read such an entry, but refuse it.
 pub const BARE_TRIGGERS: u16 = 7;
 /// Series can be forwarded to other stores.
 pub const REMOTE_STORES: u16 = 8;
@@ -55,11 +55,11 @@ pub const MANY_SERIES: u16 = 9;
 pub const TAGS: u16 = 10;
 /// The time for which a stalled peer keeps its tasks is a setting.
 pub const STALL_SETTING: u16 = 10;
-/// A deleted counter keeps its samples, a shorter retention begins later, and the events of one `apply` are grouped.
+/// A deleted counter keeps its samples, a shorter retention takes effect only after a delay, and the events of one `apply` are grouped.
 pub const SLIPS: u16 = 10;
 /// Samples can be deleted while full disks keep the clock from advancing, and peers report disks that are filling up.
 pub const FULL_DISKS: u16 = 10;
-/// Backup plans, what is known about the last backups, and a control plane that was restored paused.
+/// Adds backup plans, the status of the last backups, and restoring a control plane in a paused state.
 pub const BACKUPS: u16 = 10;
 /// All series get rollups, with their first and last samples, and can end with a stale marker.
 pub const ROLLUPS: u16 = 10;
@@ -67,30 +67,33 @@ pub const ROLLUPS: u16 = 10;
 pub const LIVE_SERIES: u16 = 10;
 /// Pushed samples may have labels, or belong to a cluster.
 pub const PUSHED_LABELS: u16 = 10;
-/// Counters of type `jvm`, scripts with labelled series, relabelling, and further settings of `linux` and `scrape`.
+/// Adds counters of type `jvm`, scripts with labelled series, relabelling, and more settings for `linux` and `scrape`.
 pub const SERVICES: u16 = 10;
 /// An alert is a series. Adds triggers with expressions and rate limits, recording rules, routes, and recurring windows.
 pub const ALERTS: u16 = 10;
 /// Adds jobs, steps that clean up after a cancellation, and further fields of actions. In a rollout, Fabric still goes host by
 /// host and stops at the first failure.
 pub const JOBS: u16 = 10;
-/// Machine profiles, releases, balancers and expressions of policies. Targets are smoothed, and needless orders are withdrawn.
+/// Adds machine profiles, releases, balancers, and expressions in scaling policies. Target rules smooth their load, and orders for
+/// machines that are no longer needed are withdrawn.
 pub const SCALING: u16 = 10;
 /// Outside jobs, a playbook runs despite fields that have no effect on it, and a retry may mix results. Older peers refuse both.
 pub const FEWER_REFUSALS: u16 = 11;
-/// Incidents, alerts that end only on evidence, defaults for reminders, and selectors with patterns.
+/// Adds incidents, default settings for reminders, and selectors with patterns. An alert ends only if a reading shows a recovery.
 pub const INCIDENTS: u16 = 11;
 /// A host is in service or out of it. Scaling deletes only on evidence, and each host's release is known.
 pub const ROTATION: u16 = 11;
-/// Jobs that go host by host, steps that hold their action, and starts that narrow their hosts. Scripts get all values of their job.
+/// Adds jobs that run host by host, steps with an inline action, and starting a job on only some of its hosts. Scripts get the values of
+/// all parameters of their job.
 pub const ROLLOUTS: u16 = 11;
-/// Steps that collect evidence, logs whose lines are counted, and further ways to read a JVM.
+/// Adds steps that collect evidence, counting the lines of logs, and more ways to read a JVM.
 pub const EVIDENCE: u16 = 11;
-/// A cluster can follow an inventory, and what was found there is stored.
+/// A cluster can follow an inventory, and the result of reading the inventory is stored.
 pub const INVENTORIES: u16 = 11;
-/// What belonged to a removed object is kept for its undo, and a restored control plane can reclaim the machines of the original.
+/// The data of a removed object is kept so that the removal can be undone, and a restored control plane can reclaim the machines of the
+/// original one.
 pub const BELONGINGS: u16 = 11;
-/// The public half of a recovery key, for which backups carry the keyring.
+/// The state can store the public half of a recovery key. Backups then contain the keyring, encrypted for that key.
 pub const RECOVERY_KEY: u16 = 11;
 /// The API checks whether scripts need the parameters that a start leaves empty, and `apply` no longer does.
 pub const PARSED_SCRIPTS: u16 = 12;
@@ -106,11 +109,11 @@ pub const FACTS: u16 = 12;
 pub const PLANS: u16 = 12;
 /// A cluster can name servers, with their addresses and secrets, and policies can follow the measures of an application.
 pub const SERVERS: u16 = 12;
-/// An incident keeps the last runs on its host, and its entries call steps by their short titles.
+/// An incident keeps the last runs on its host, and its entries refer to steps by their short titles.
 pub const HOST_HISTORY: u16 = 12;
-/// An incident keeps what its trigger was watching when it fired.
+/// An incident keeps the condition that its trigger had when it fired.
 pub const KEPT_CRITERIA: u16 = 12;
-/// A longer retention reaches into the past, until the first sample has expired.
+/// If no sample has expired yet, a longer retention also applies to the past.
 pub const OLDEST_SAMPLE: u16 = 12;
 /// The leader remembers which instances were in an Auto Scaling group, and which of them the group may replace.
 pub const GROUP_HISTORY: u16 = 13;

@@ -12,11 +12,11 @@ const WINDOW_OF_CONDITIONS: &str = "2m";
 
 /// The header line of a measure that has a title.
 pub struct Titled {
-    /// Without the `$`.
+    /// The name of the measure, without the `$`.
     pub name: &'static str,
-    /// For people.
+    /// The title that is shown to people.
     pub title: &'static str,
-    /// Such as `%`.
+    /// The unit of the measure, such as `%`.
     pub unit: &'static str,
 }
 
@@ -35,7 +35,7 @@ pub fn expand(text: &str, window: &str) -> String {
 
 fn expand_for(catalogue: &str, text: &str, window: &str, matchers: &str) -> String {
     let mut text = text.to_string();
-    // A formula names only earlier measures.
+    // Expand the last measure first, because a formula refers only to measures that are defined before it.
     for paragraph in catalogue.rsplit("\n\n") {
         let mut lines = paragraph.lines().filter(|line| !line.starts_with('#'));
         let Some(name) = lines.next().and_then(|head| head.split(' ').next()) else { continue };
@@ -49,7 +49,8 @@ fn expand_for(catalogue: &str, text: &str, window: &str, matchers: &str) -> Stri
     }
 }
 
-/// A person's condition as plain PromQL: `$errors` and `$errors{server="a:80"}` become formulas. Strings and comments stay as they are.
+/// Converts a user's condition to plain PromQL: measures such as `$errors` and `$errors{server="a:80"}` are replaced by their formulas.
+/// Strings and comments are not changed.
 pub fn in_condition(condition: &str) -> String {
     let mut plain = String::new();
     let mut rest = condition;
@@ -97,13 +98,13 @@ pub fn with_numbers(condition: &str, value_of: impl Fn(&str) -> Option<String>) 
     Ok(filled + rest)
 }
 
-/// Splits a text that begins with `$` after the name that follows.
+/// Splits a text that begins with `$name` at the end of the name.
 fn split_variable(text: &str) -> (&str, &str) {
     let length = text[1..].find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
     text.split_at(length.map_or(text.len(), |length| length + 1))
 }
 
-/// Why a condition is wrong, if a `$` outside its strings begins no measure.
+/// Returns an error message if the condition has a `$` outside its strings that does not start the name of a measure.
 pub fn unknown_in_condition(condition: &str) -> Option<String> {
     find_in_code(&in_condition(condition), '$')?;
     let names = FOR_CONDITIONS.map(|name| format!("`${name}`")).join(", ");
@@ -127,18 +128,19 @@ fn find_in_code(text: &str, wanted: char) -> Option<usize> {
     None
 }
 
-/// The latest value of a measure on each host; that of its highest part, if it has several. A rate is that between the last two
-/// readings within `window`.
+/// Returns PromQL for the latest value of a measure on each host. If the measure has several parts on a host, the highest value counts.
+/// Rates are computed from the last two readings within `window`.
 pub fn latest(name: &str, window: &str) -> String {
     latest_of(name, window, "")
 }
 
-/// Like [`latest`], for the hosts that `matchers` choose, such as `node="web01"`.
+/// Returns the same PromQL as [`latest`], but only for the hosts that `matchers` select, such as `node="web01"`.
 pub fn latest_of(name: &str, window: &str, matchers: &str) -> String {
     latest_in(CATALOGUE, name, window, matchers)
 }
 
-/// Like [`latest`], for scaling. The CPU is a share of the time that all processors have counted.
+/// Returns the variant of [`latest`] that scaling uses. It computes CPU usage as a share of the time that all processors have counted,
+/// instead of the elapsed time.
 pub(crate) fn latest_for_scaling(name: &str, window: &str) -> String {
     latest_in(&CATALOGUE.replace("$elapsed", "$counted"), name, window, "")
 }

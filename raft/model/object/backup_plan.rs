@@ -10,9 +10,8 @@ use crate::{Credential, KIB, References, Times, ValidationErrors, Value, stored}
 pub struct BackupPlan {
     /// When a backup is due.
     pub times: Times,
-    /// How many of the newest stay.
+    /// This many of the newest backups are kept.
     pub keep: u32,
-    /// Where they go.
     pub destination: BackupDestination,
 }
 
@@ -38,7 +37,7 @@ pub struct BackupBucket {
     pub region: String,
     /// The URL of the API, if it is not AWS's own.
     pub endpoint_url: Option<String>,
-    /// The keys of an account, as JSON. `None` for what the AWS SDK finds in the peer's environment.
+    /// The keys of an AWS account, as JSON. With `None`, the AWS SDK looks for credentials in the peer's environment.
     pub credentials: Option<Credential>,
     /// The certificates to trust instead of the system's, in PEM.
     pub ca: Option<Value>,
@@ -56,7 +55,7 @@ impl BackupPlan {
         }
     }
 
-    /// Whether the backups of both plans go to the same place, however they get there.
+    /// Returns whether both plans store their backups in the same place, even if they access it differently.
     pub fn has_place_of(&self, other: &BackupPlan) -> bool {
         match (self.bucket(), other.bucket()) {
             (Some(own), Some(other)) => {
@@ -122,7 +121,7 @@ impl BackupBucket {
             "/region",
             "a region such as `eu-west-1`",
         );
-        // A URL can't carry the folders `.` and `..`, nor an empty one.
+        // Refuse folders that are empty or named `.` or `..`, because a URL can't represent them.
         let has_folders = self.prefix.rsplit('/').skip(1).all(|folder| !matches!(folder, "" | "." | ".."));
         errors.require(
             self.prefix.len() <= 512 && has_only(&self.prefix, "./-_=") && has_folders,

@@ -12,15 +12,15 @@ use crate::{Credential, KIB, Name, References, Service, Step, ValidationErrors, 
 #[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Cluster {
-    /// The instances of EC2 that become its nodes by themselves.
+    /// The EC2 instances with this tag automatically become nodes of the cluster.
     pub follow: Option<FollowedTag>,
     /// The steps that send the cluster's members to its balancers after each change.
     #[since(ROTATION)]
     pub balancers: Vec<Step>,
-    /// PromQL whose results are the nodes that don't work.
+    /// A PromQL expression that returns the unhealthy nodes.
     #[since(ROTATION)]
     pub unhealthy: Option<String>,
-    /// How long a node must be among those results. `None` for the default.
+    /// How long `unhealthy` must return a node before the node counts as unhealthy. With `None`, the default applies.
     #[since(ROTATION)]
     pub unhealthy_for: Option<Duration>,
     /// The inventory whose hosts become its nodes. Documents have it in `follow`, in place of a tag.
@@ -35,7 +35,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Whether its nodes come and go with a tag or an inventory.
+    /// Returns whether the cluster's nodes are added and removed automatically, by a tag or an inventory.
     pub fn follows(&self) -> bool {
         self.follow.is_some() || self.inventory.is_some()
     }
@@ -76,7 +76,7 @@ pub struct FollowedTag {
 }
 
 impl FollowedTag {
-    /// The label of a node with the id of its instance.
+    /// This label of a node holds the id of its EC2 instance.
     pub const INSTANCE: &str = "ec2-instance";
 }
 

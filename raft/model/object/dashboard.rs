@@ -8,9 +8,10 @@ use crate::{MIB, Name, References, stored};
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Dashboard {
-    /// The cluster whose roles decide who sees and changes it. Without one, all see it.
+    /// The roles on this cluster decide who may see and change the dashboard. Without a cluster, everybody can see it.
     pub cluster: Option<Name>,
-    /// The other fields of its document, as JSON. The state machine never reads them, so a new option of a panel is no new format.
+    /// The other fields of the dashboard's document, as JSON. The state machine never reads them, so adding an option to panels does not
+    /// change the stored format.
     pub layout: String,
 }
 

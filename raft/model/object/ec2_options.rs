@@ -23,7 +23,7 @@ pub struct Ec2Options {
     pub on_demand_base: u32,
     /// Whether a machine is launched on demand if there is no spot capacity.
     pub on_demand_fallback: bool,
-    /// A machine that a load balancer finds unhealthy for this time is replaced. `None`: never.
+    /// A machine is replaced if a load balancer finds it unhealthy for this long. With `None`, it is never replaced for that reason.
     pub replace_unhealthy: Option<Duration>,
     /// Whether instances get a public IP address. See [`Ec2Profile::public_ip`].
     pub public_ip: Option<bool>,
@@ -35,9 +35,9 @@ pub struct Ec2Options {
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Ec2DiskOptions {
-    /// Operations per second.
+    /// The I/O operations per second that are provisioned for the disk.
     pub iops: Option<u32>,
-    /// MiB per second.
+    /// The throughput that is provisioned for the disk, in MiB per second.
     pub throughput: Option<u32>,
     /// The id, alias or ARN of the key with which it is encrypted.
     pub kms_key: Option<String>,

@@ -9,9 +9,9 @@ use crate::{Credential, KIB, References, ValidationErrors, Value, old_forms, sto
 
 const LIST_MAX: usize = 50;
 const DISKS_MAX: usize = 20;
-/// EC2 accepts 50 tags, and the control plane adds some of its own.
+/// A profile may have at most this many tags, because EC2 accepts 50 and the control plane adds some of its own.
 const TAGS_MAX: usize = 40;
-/// The limit of EC2.
+/// EC2 accepts at most this many bytes of user data.
 const USER_DATA_BYTES_MAX: usize = 16 * KIB;
 
 /// How to launch instances of EC2, or of a cloud with the same API.
@@ -20,7 +20,7 @@ const USER_DATA_BYTES_MAX: usize = 16 * KIB;
 pub struct Ec2Profile {
     /// The region, such as `eu-west-1`.
     pub region: String,
-    /// The image. `None` if the launch template has one.
+    /// The id of the machine image. With `None`, the image of the launch template is used.
     pub image_id: Option<String>,
     /// The id or name of a launch template.
     pub launch_template: Option<String>,
@@ -54,7 +54,7 @@ pub struct Ec2Profile {
     pub address: Ec2Address,
     /// The URL of the API, for other clouds and for tests.
     pub endpoint_url: Option<String>,
-    /// The keys of an AWS account, as JSON. `None` for what the SDK finds in the peer's environment.
+    /// The keys of an AWS account, as JSON. With `None`, the AWS SDK looks for credentials in the peer's environment.
     pub credentials: Option<Credential>,
     /// The settings that need feature level 5.
     #[since(EC2_OPTIONS, within = address as old_forms::AddressAndOptions)]

@@ -16,7 +16,7 @@ pub struct File {
 }
 
 impl File {
-    /// The largest content, in bytes. It must fit into an entry of the log.
+    /// A file may have at most this many bytes, because it must fit into one log entry.
     pub const BYTES_MAX: usize = 8 << 20;
     /// How many versions of a file are kept, including the present one.
     pub const VERSIONS_MAX: usize = 10;

@@ -4,7 +4,8 @@ use super::{KindInfo, ObjectContent};
 use crate::level::FIRST;
 use crate::{KIB, References, Rights, ValidationErrors, stored};
 
-/// Rights with a name. Users and tokens name their groups; an identity provider says who else belongs to them.
+/// A named set of rights. Users and tokens list the groups that they belong to, and an identity provider can assign further people to
+/// groups.
 #[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Group {

@@ -10,11 +10,11 @@ use crate::{Credential, KIB, Name, References, ValidationErrors, stored};
 #[stored(fields = 8)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct IdentityProvider {
-    /// The address that its tokens name as `iss`, and under which it describes itself.
+    /// The provider's URL. Its tokens have this as `iss`, and its discovery document is found under this URL.
     pub issuer: String,
-    /// The name under which it knows this control plane.
+    /// The id under which this control plane is registered at the provider.
     pub client_id: String,
-    /// `None` for a public client.
+    /// The client secret. It is `None` if the control plane is registered as a public client.
     pub client_secret: Option<Credential>,
     /// The scopes to ask for besides `openid`.
     pub scopes: Vec<String>,
@@ -22,7 +22,7 @@ pub struct IdentityProvider {
     pub user_claim: String,
     /// The claim that lists a person's groups.
     pub groups_claim: String,
-    /// For each group as the provider names it, the group here. People who are in none of them can't log in.
+    /// Maps the provider's group names to groups of this control plane. People who are in none of these groups can't log in.
     pub groups: BTreeMap<String, Name>,
     /// The certificates to trust, as PEM. `None` for those of the system.
     pub ca: Option<String>,

@@ -10,7 +10,7 @@ use super::action::is_free_variable;
 use super::counter::options::check_header;
 use crate::{Credential, DAY, Elapsed, Name, References, ValidationErrors, Value, level, stored};
 
-/// The most headers, variables and chosen labels.
+/// An inventory may have at most this many headers, environment variables and entries of `keep_labels`.
 const PARTS_MAX: usize = 64;
 
 /// A list of hosts that is kept elsewhere.
@@ -21,7 +21,7 @@ pub struct FollowedInventory {
     pub source: InventorySource,
     /// Only the hosts of this group become nodes.
     pub group: Option<String>,
-    /// The variables that become labels. Empty: all.
+    /// The inventory's variables that become labels of the nodes. If the list is empty, all variables do.
     pub keep_labels: Vec<String>,
     /// The SSH profile of the nodes.
     pub ssh_profile: Option<Name>,
@@ -35,9 +35,9 @@ pub struct FollowedInventory {
 #[stored(variants = 2, fields = 9)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum InventorySource {
-    /// It is the answer to a GET.
+    /// The inventory is the response to an HTTP GET request.
     Url {
-        /// With `http://` or `https://`.
+        /// The URL, which starts with `http://` or `https://`.
         url: String,
         /// The user for basic authentication.
         username: Option<String>,
@@ -52,11 +52,11 @@ pub enum InventorySource {
     },
     /// A script prints it.
     Script {
-        /// It gets the argument `--list`, as from Ansible.
+        /// The script. It is called with the argument `--list`, as Ansible would call it.
         script: Value,
         /// Its environment variables.
         env: BTreeMap<String, Value>,
-        /// The node on which it runs. `None` runs it confined on the leader.
+        /// The node on which the script runs. With `None`, it runs in a sandbox on the leader.
         node: Option<Name>,
     },
 }
@@ -74,7 +74,7 @@ impl FollowedInventory {
         vec![(Self::PASSWORD, password.as_ref()), (Self::TOKEN, token.as_ref())]
     }
 
-    /// In the order of [`FollowedInventory::credentials`].
+    /// Returns the credentials, in the order of [`FollowedInventory::credentials`].
     pub(super) fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
         let InventorySource::Url { password, token, .. } = &mut self.source else { return Vec::new() };
         vec![password, token]
@@ -154,25 +154,26 @@ impl InventorySource {
     }
 }
 
-/// What the leader has found when it last compared a cluster with what that follows.
+/// The result of the leader's last comparison of a cluster with the tag or inventory that the cluster follows.
 #[stored(fields = 8)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct FollowReport {
-    /// How many hosts the last answer that could be read has listed. `None` before the first.
+    /// The number of hosts in the last answer that could be read. It is `None` until there is such an answer.
     pub listed: Option<u32>,
     /// Why the last reading has failed.
     pub failure: Option<String>,
     /// Why the inventory's answer is not trusted. No host is deleted because of such an answer.
     pub doubt: Option<String>,
-    /// The nodes that the doubted answer lacks. A person can delete them.
+    /// The nodes that are missing from the untrusted answer. A person can delete them.
     pub missing: Vec<Name>,
     /// Why some nodes could not be created, changed or deleted.
     pub refused: Vec<String>,
     /// The hosts and labels of the answer that were left out, with the reasons.
     pub remarks: Vec<String>,
-    /// The labels that the inventory has set. It removes only these, and leaves those of people.
+    /// The keys of the labels that the inventory has set. It removes only these labels, and never those that people have set.
     pub label_keys: BTreeSet<String>,
-    /// The SSH profile that the nodes have got. Nodes with another one keep it if the cluster names a new one.
+    /// The SSH profile that was given to the nodes. If the cluster later names a new profile, nodes that have a different one than this
+    /// keep theirs.
     pub ssh_profile: Option<Name>,
     /// The number of hosts that the inventory had before each recent decrease, with the time of that decrease.
     #[since(level::INVENTORIES)]
@@ -183,6 +184,6 @@ pub struct FollowReport {
 }
 
 impl FollowReport {
-    /// The most bytes of a report. The names of 10,000 missing nodes fit.
+    /// A report may have at most this many bytes. This is enough for the names of 10,000 missing nodes.
     pub const BYTES_MAX: usize = crate::MIB;
 }

@@ -13,11 +13,11 @@ use crate::{
     ValidationErrors, When, stored, target_template,
 };
 
-/// The most patterns in a list, and the most fields that a webhook looks at.
+/// A list may have at most this many patterns, and a webhook may read at most this many fields of a request.
 const PARTS_MAX: usize = 32;
 const PART_BYTES_MAX: usize = 255;
 
-/// Steps with parameters.
+/// A named sequence of steps with parameters.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Job {
@@ -25,24 +25,24 @@ pub struct Job {
     pub cluster: Option<Name>,
     /// The job's parameters. Each is passed to all scripts, and to the other actions that have a parameter of the same name.
     pub parameters: Vec<Parameter>,
-    /// 1 to 64, in order.
+    /// The steps, in the order in which they run. There are 1 to 64.
     pub steps: Vec<Step>,
     /// What happens if an earlier run has not ended.
     pub overlap: Overlap,
-    /// Patterns for the refs that a start may choose. `None` allows all.
+    /// A run may only be started with a Git ref that matches one of these patterns. `None` allows all refs.
     pub refs: Option<Vec<String>>,
     /// The actions that send notifications about its approvals, and about failed runs of its webhook. `None` uses those of the
     /// settings.
     pub notify: Option<Vec<Name>>,
-    /// `None` if no other program can start it without a token.
+    /// The webhook through which other programs can start the job without a token, if the job has one.
     pub webhook: Option<JobWebhook>,
     /// Whether a cluster remembers its last successful run, and repeats that for new machines.
     #[since(crate::level::SCALING)]
     pub is_release: bool,
-    /// Whether a release keeps its stored files and pushed projects as they were when it began.
+    /// Whether a release keeps using the versions of stored files and pushed projects that were current when it began.
     #[since(crate::level::ROTATION)]
     pub pins_files: bool,
-    /// Set if it goes host by host.
+    /// If set, the job runs on its hosts in batches, with these settings.
     #[since(crate::level::ROLLOUTS)]
     pub pace: Option<Pace>,
     /// Whether each cluster has its own queue, which all releases of that cluster share. Only with [`Overlap::Queue`].
@@ -51,7 +51,7 @@ pub struct Job {
     /// Whether a failed release is followed by a run that installs the previous one again.
     #[since(crate::level::PLANS)]
     pub rolls_back: bool,
-    /// The job whose release a host gets before that of this one.
+    /// A host gets the release of the named job before it gets the release of this job.
     #[since(crate::level::PLANS)]
     pub after: Option<Name>,
     /// The parameters for which each cluster keeps the value of its wanted release, unless a start gives another.
@@ -63,15 +63,15 @@ pub struct Job {
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct JobWebhook {
-    /// What a sender has to know. A webhook without one is refused.
+    /// The secret that a sender must know. A webhook without a secret is refused.
     pub secret: Option<Credential>,
-    /// Patterns for the event that GitHub or GitLab names in a header. Empty for all.
+    /// The event that GitHub or GitLab names in a header must match one of these patterns. If the list is empty, all events are accepted.
     pub events: Vec<String>,
-    /// For each path, patterns of which its value must match one.
+    /// Maps paths to patterns. The value at each path must match one of its patterns.
     pub conditions: BTreeMap<String, Vec<String>>,
-    /// The path of each parameter's value.
+    /// Maps each parameter to the path of the field that has its value.
     pub with: BTreeMap<String, String>,
-    /// The path of the ref.
+    /// The path of the field that has the Git ref.
     pub reference: Option<String>,
 }
 
@@ -81,10 +81,10 @@ pub fn matches_any(patterns: &[String], text: &str) -> bool {
 }
 
 impl Job {
-    /// The most runs of a job that have not ended, unless they may overlap.
+    /// A job may have at most this many unfinished runs, unless its runs may overlap.
     pub const WAITING_MAX: usize = 100;
 
-    /// The values of its parameters for a start that gives `with`.
+    /// Returns the value of each parameter: the one in `with`, or else its default.
     pub fn values(&self, with: &Arguments) -> Arguments {
         self.parameters
             .iter()
@@ -104,7 +104,8 @@ impl Job {
         optional.filter(move |parameter| with.get(&parameter.name).is_none_or(is_empty_text))
     }
 
-    /// Its steps with the values that their actions ask for. A step's own value wins. `find` looks up an action.
+    /// Returns the job's steps, with the job's values filled in for the parameters of their actions. A value that a step sets itself is
+    /// kept. `find` looks up an action by its name.
     pub fn steps_with<'a>(&self, with: &Arguments, find: impl Fn(&Name) -> Option<&'a Action>) -> Vec<Step> {
         let values = self.values(with);
         let mut steps = self.steps.clone();
@@ -133,7 +134,7 @@ fn is_empty_text(argument: &Argument) -> bool {
     matches!(argument, Argument::Text(text) if text.is_empty())
 }
 
-/// Adds what is wrong with the values that a start gives. A parameter that is among the `results` needs none.
+/// Validates the values with which a job is started. A parameter that is listed in `results` needs no value, because a step produces it.
 pub fn check_job_values(
     job: &Job,
     with: &Arguments,
@@ -192,7 +193,7 @@ impl ObjectContent for Job {
     }
 }
 
-/// Adds what is wrong with a job. Its webhook must give a value to each parameter that `is_needed`.
+/// Validates a job. Its webhook must give a value to each parameter for which `is_needed` returns true.
 pub fn check_job(job: &Job, is_needed: &dyn Fn(&Parameter) -> bool, errors: &mut ValidationErrors) {
     errors.require(!job.steps.is_empty(), "/steps", "give 1 to 64 steps");
     let names_job = job.steps.first().is_some_and(|step| step.target == Target::Job);

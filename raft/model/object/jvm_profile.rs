@@ -51,7 +51,7 @@ pub enum JvmTransport {
     /// Jolokia through the node's SSH connection.
     #[since(EVIDENCE)]
     JolokiaOverSsh,
-    /// No JMX: the file in which HotSpot keeps its counters, read through the node's SSH connection.
+    /// Uses no JMX. The peer reads the file in which HotSpot keeps its counters, through the node's SSH connection.
     #[since(EVIDENCE)]
     Hsperfdata,
 }

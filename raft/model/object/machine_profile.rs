@@ -11,7 +11,7 @@ use super::{Kind, KindInfo, ObjectContent};
 use crate::level::SCALING;
 use crate::{KIB, Machine, MachineFacts, Name, References, ValidationErrors, Value, stored};
 
-/// The most variables, zones and types of a profile.
+/// A profile may have at most this many environment variables, zones and types.
 const PARTS_MAX: usize = 64;
 
 /// Where the machines of nodes come from, and where the scripts run that manage them.
@@ -34,13 +34,13 @@ pub struct MachineProfile {
 #[stored(variants = 2, fields = 8)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Supply {
-    /// Standby hosts. The state hands each to one node at a time.
+    /// Machines come from a pool of standby hosts. Each host is assigned to one node at a time.
     Pool {
-        /// Each as `HOST` or `HOST:PORT`.
+        /// The hosts of the pool, each written as `HOST` or `HOST:PORT`.
         hosts: Vec<String>,
-        /// Runs before a host is used.
+        /// This script runs before a host is used.
         start: Option<Value>,
-        /// Runs before it goes back to the pool.
+        /// This script runs before a host returns to the pool.
         stop: Option<Value>,
     },
     /// Scripts that manage machines at any provider.
@@ -68,7 +68,8 @@ impl MachineProfile {
         }
     }
 
-    /// Whether two addresses may be those of one host. Without a port, that of any SSH profile is meant.
+    /// Returns whether two addresses may refer to the same host. An address without a port matches any port, because its port comes from
+    /// an SSH profile.
     pub fn may_be_same((one, port): (&str, Option<u16>), (other, other_port): (&str, Option<u16>)) -> bool {
         one.trim_end_matches('.').eq_ignore_ascii_case(other.trim_end_matches('.'))
             && port.zip(other_port).is_none_or(|(port, other)| port == other)

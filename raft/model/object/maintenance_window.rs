@@ -6,7 +6,7 @@ use super::{Kind, KindInfo, ObjectContent, Times};
 use crate::level::{ALERTS, FIRST, WINDOW_PARTS};
 use crate::{DAY, KIB, LabelSelector, Name, References, Timestamp, ValidationErrors, old_forms, stored};
 
-/// A period in which triggers do not fire, and remind nobody of what has fired before.
+/// A period in which triggers do not fire, and send no reminders about earlier firings.
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MaintenanceWindow {
@@ -18,7 +18,7 @@ pub struct MaintenanceWindow {
     pub to: Timestamp,
     /// The reason, for other users.
     pub reason: String,
-    /// If set, triggers do fire, and the window holds back only this.
+    /// If set, triggers still fire, and the window holds back only their messages or only their steps.
     #[since(WINDOW_PARTS, within = scope as old_forms::ScopeAndPart)]
     pub only: Option<WindowPart>,
     /// If set, it is open only at these times between `from` and `to`.
@@ -46,15 +46,15 @@ pub enum WindowScope {
     Node(Name),
     /// One trigger.
     Trigger(Name),
-    /// The nodes with these labels, each as with [`WindowScope::Node`].
+    /// The nodes with these labels. Each is treated as [`WindowScope::Node`] treats one node.
     Labels(LabelSelector),
-    /// The alerts with these labels. Those of an alert's node count, too.
+    /// The alerts with these labels. The labels of an alert's node count as labels of the alert.
     #[since(ALERTS)]
     Alerts(LabelSelector),
 }
 
-/// How a window opens again and again. The leader enters its next opening into the log, because peers may know different
-/// rules for time zones.
+/// Defines when a recurring window opens. The leader writes the next opening to the log, because peers may have different rules for time
+/// zones.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Recurrence {

@@ -103,7 +103,7 @@ macro_rules! kinds {
             /// All kinds, in the order of the variants.
             pub const ALL: [Kind; [$(Kind::$kind),+].len()] = [$(Kind::$kind),+];
 
-            /// What all objects of this kind have in common.
+            /// Returns the properties that all objects of this kind share.
             pub fn info(self) -> KindInfo {
                 match self {
                     $(Kind::$kind => $kind::info(),)+
@@ -223,22 +223,23 @@ impl fmt::Display for Kind {
     }
 }
 
-/// What all objects of a kind have in common.
+/// The properties that all objects of a kind share.
 pub struct KindInfo {
     /// The name in documents, such as `ssh-profile`, the name in URLs, such as `ssh-profiles`, and if there is one, a short
     /// name for the command line, such as `ssh`.
     pub names: &'static [&'static str],
     /// The feature level that a peer must support for it. A new kind gets the newest level.
     pub level: u16,
-    /// The largest encoded content. Labels and description take up to 25 KiB more.
+    /// The encoded content may have at most this many bytes. Labels and description take up to 25 KiB more.
     pub bytes_max: usize,
     /// Whether such objects can refer to others. If not, they are skipped in the search for objects that refer to a deleted one.
     pub refers: bool,
 }
 
-/// What the content of a kind of object has to define. Other code uses this trait, so that it does not depend on the kinds.
+/// The behavior that the content of each kind of object must define. Other code uses this trait, so that it does not depend on the
+/// individual kinds.
 pub trait ObjectContent: Any {
-    /// What all objects of this kind have in common.
+    /// Returns the properties that all objects of this kind share.
     fn info() -> KindInfo
     where
         Self: Sized;
@@ -272,7 +273,8 @@ impl Spec {
         (self.content() as &dyn Any).downcast_ref()
     }
 
-    /// The steps of a trigger, a schedule or a job, or the balancers of a cluster or a policy; and the job that is run in their place.
+    /// Returns the steps of a trigger, a schedule or a job, or the balancers of a cluster or a policy. The second value is the job that
+    /// the object runs instead of steps, if it has one.
     pub fn steps(&self) -> (&[Step], Option<&JobCall>) {
         match self {
             Spec::Trigger(trigger) => (&trigger.steps, trigger.job.as_ref()),

@@ -18,13 +18,14 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 pub struct NamedServer {
     /// The label `pack` of the counters that read it.
     pub pack: Name,
-    /// An address, or the name under which the pack has found it. `None` ignores all servers of the pack.
+    /// The server's address, or the name under which the pack has discovered it. With `None`, all servers of the pack are ignored.
     pub server: Option<String>,
-    /// `None` for each node of the cluster. This is no reference, because it must not keep a node from being removed.
+    /// The node that the entry applies to. With `None`, it applies to every node of the cluster. The name does not count as a reference,
+    /// because it must not prevent the removal of the node.
     pub node: Option<Name>,
     /// Whether the server is ignored: it is not read, and not reported as missing.
     pub is_ignored: bool,
-    /// The account in the server.
+    /// The user name for logging in to the server.
     pub user: Option<String>,
     /// The secret with the password.
     pub password: Option<Name>,
@@ -36,7 +37,7 @@ pub struct NamedServer {
     /// How long the server may take to answer. `None` for the default of its pack.
     #[since(SERVER_OPTIONS)]
     pub timeout: Option<Duration>,
-    /// A further user of the node whose port or socket may get the password.
+    /// An additional user account on the node. The password may also be sent to a port or socket that this user owns.
     #[since(SERVER_OPTIONS)]
     pub owner: Option<String>,
 }
@@ -45,7 +46,7 @@ impl NamedServer {
     /// The pack whose servers are the JVMs of a node.
     pub const JVM: &str = "jvm";
 
-    /// Whether it holds on this node of its cluster.
+    /// Returns whether the entry applies to this node of its cluster.
     pub fn applies_to(&self, node: &Name) -> bool {
         self.node.as_ref().is_none_or(|own| own == node)
     }

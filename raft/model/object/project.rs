@@ -12,7 +12,7 @@ const REFERENCE_BYTES_MAX: usize = 255;
 #[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Project {
-    /// `None` if people push the files.
+    /// The repository from which the files are fetched. It is `None` if people push the files.
     pub git: Option<GitSource>,
 }
 
@@ -38,7 +38,7 @@ pub struct GitSource {
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum SyncPolicy {
-    /// Only by a [`super::SyncProjectAction`].
+    /// The repository is fetched only by a [`super::SyncProjectAction`].
     OnRequest,
     /// Each run fetches the repository, too. If the fetch fails, the run uses the newest stored version, and reports this.
     EachRun,
@@ -59,14 +59,14 @@ impl GitSource {
             && !text.contains([':', '*', '?', '[', '\\', '~', '^'])
     }
 
-    /// The largest `known_hosts`, given or recorded.
+    /// `known_hosts` may have at most this many bytes, whether a user gives it or rscaler records it.
     pub const KNOWN_HOSTS_BYTES_MAX: usize = 16 * KIB;
 
     /// Whether the repository is reached over SSH: `ssh://host/path` or `user@host:path`.
     pub fn is_ssh(&self) -> bool {
         match self.repository.split_once("://") {
             Some((scheme, _)) => scheme == "ssh",
-            // `name::address` would start a helper program of git.
+            // The form `name::address` does not count as SSH, because it would make git start a helper program.
             None => self.repository.split_once(':').is_some_and(|(host, path)| {
                 !host.is_empty() && !host.contains('/') && !path.is_empty() && !path.starts_with(':')
             }),
@@ -78,7 +78,7 @@ impl GitSource {
         self.repository.starts_with("https://") || self.repository.starts_with("http://")
     }
 
-    /// What the URL has before its `@`.
+    /// Returns the part of the URL before its `@`.
     fn login(&self) -> Option<&str> {
         let server = self.repository.split_once("://")?.1.split('/').next()?;
         Some(server.rsplit_once('@')?.0)
@@ -114,7 +114,7 @@ impl ObjectContent for Project {
                 "every viewer could read this password: store it with `rscaler secret set`, and name it in `secret`",
             );
         } else {
-            // GitHub and others take a token in the place of the user.
+            // Refuse a user name without a secret, because it may be a token: GitHub and other services accept a token as the user name.
             errors.require(
                 git.login().is_none() || !git.is_http() || git.secret.is_some(),
                 "/repository",

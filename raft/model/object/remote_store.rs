@@ -4,15 +4,15 @@ use super::{Kind, KindInfo, MetricFilter, ObjectContent};
 use crate::level::REMOTE_STORES;
 use crate::{KIB, Name, References, ValidationErrors, Value, stored};
 
-/// Another store of series, to which peers forward samples by remote write. They do not pass through the log.
+/// An external store of series, to which peers forward samples by remote write. These samples do not pass through the Raft log.
 #[stored(fields = 8)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct RemoteStore {
-    /// Where it takes remote write.
+    /// The URL of the store's remote write endpoint.
     pub url: String,
     /// The counters whose series it gets.
     pub counters: Vec<Name>,
-    /// The metrics that the peers store, too, beside those that query counters read.
+    /// The forwarded metrics that the peers also store themselves, in addition to those that query counters read.
     pub keep: MetricFilter,
     /// Its tenant, for stores that have several.
     pub tenant: Option<String>,
@@ -27,7 +27,7 @@ pub struct RemoteStore {
 }
 
 impl RemoteStore {
-    /// The most stores of a control plane. Each has a queue in each peer's memory.
+    /// A control plane can have at most this many remote stores, because each needs a queue in the memory of every peer.
     pub const COUNT_MAX: usize = 4;
 }
 

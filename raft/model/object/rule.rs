@@ -1,4 +1,4 @@
-//! What triggers with an expression and recording rules have in common.
+//! The parts that recording rules and triggers with an expression share.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,11 +17,11 @@ pub struct Rule {
     pub expr: String,
     /// The rules of a group that have the same interval are evaluated for the same time, one after the other.
     pub group: Option<String>,
-    /// Its place in that order.
+    /// The rule's position in the evaluation order of its group.
     pub position: u32,
-    /// How far in the past it is evaluated.
+    /// The expression is evaluated for a time that is this far in the past.
     pub offset: Duration,
-    /// With more results than this, it fails.
+    /// The evaluation fails if it has more results than this.
     pub limit: Option<u32>,
 }
 
@@ -45,7 +45,7 @@ impl Rule {
 pub struct RecordCounter {
     /// The name that the results get.
     pub metric: String,
-    /// What is evaluated.
+    /// The expression, and the settings for its evaluation.
     pub rule: Rule,
 }
 
@@ -63,24 +63,24 @@ impl RecordCounter {
 pub struct StoredRule<'a> {
     /// The name of its alerts, or of the metric that it records.
     pub name: &'a str,
-    /// What is evaluated.
+    /// The expression, and the settings for its evaluation.
     pub rule: &'a Rule,
     /// The clusters whose series it sees.
     pub clusters: &'a [ClusterSelector],
     /// How often it is evaluated.
     pub interval: Duration,
-    /// How long that may take.
+    /// How long one evaluation may take.
     pub timeout: Duration,
-    /// `None` for a recording rule.
+    /// The trigger that the rule belongs to, and its expression. It is `None` for a recording rule.
     pub trigger: Option<(&'a Trigger, &'a Expression)>,
     labels: &'a BTreeMap<String, String>,
 }
 
 impl<'a> StoredRule<'a> {
-    /// The longest that an evaluation may take. Other rules wait meanwhile.
+    /// An evaluation may take at most this long, because other rules wait until it ends.
     const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
-    /// `None` if the object is no such rule.
+    /// Returns the rule of an object, or `None` if the object is neither a recording rule nor an enabled trigger with an expression.
     pub fn of(name: &'a Name, object: &'a Object) -> Option<StoredRule<'a>> {
         let labels = &object.meta.labels;
         if let Some(Counter { source: CounterSource::Record(record), clusters, interval, timeout, .. }) =
@@ -111,11 +111,12 @@ impl<'a> StoredRule<'a> {
         })
     }
 
-    /// The labels that its results get: those of its object, except for the marks of the import and of packs.
+    /// Returns the labels that are added to the rule's results. These are the labels of its object, without those that an import or a pack
+    /// has added.
     pub fn series_labels(&self) -> BTreeMap<String, String> {
         let mut labels = crate::pack_labels::without(self.labels);
         labels.retain(|name, value| match name.as_str() {
-            // An imported rule may have such a label of its own, and always has a group.
+            // Keep this label if the rule has a group. Imported rules always have a group, and the label may be their own.
             "suggestion" => self.rule.group.is_some(),
             "rule_group" => self.rule.group.as_ref() != Some(value),
             _ => true,

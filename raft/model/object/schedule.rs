@@ -16,16 +16,16 @@ pub struct Schedule {
     pub times: Times,
     /// The cluster that targets such as [`crate::Target::Cluster`] refer to.
     pub cluster: Option<Name>,
-    /// 1 to 64, in order.
+    /// The steps, in the order in which they run. There are 1 to 64.
     pub steps: Vec<Step>,
     /// The job that is run in place of `steps`.
     #[since(JOBS, within = steps as old_forms::StepsAndJob)]
     pub job: Option<JobCall>,
-    /// What becomes of times that passed while the control plane could not decide.
+    /// Decides what happens to scheduled times that passed while the control plane was unavailable.
     pub missed: Missed,
     /// What happens if its last run has not ended.
     pub overlap: Overlap,
-    /// Times that pass while it is disabled do not count as missed.
+    /// Whether the schedule starts runs. Times that pass while it is disabled do not count as missed.
     pub enabled: bool,
     /// The actions that send notifications about its failed runs. `None` uses those of the settings.
     pub notify: Option<Vec<Name>>,
@@ -35,11 +35,11 @@ pub struct Schedule {
 #[stored(variants = 2, fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Times {
-    /// As in a crontab.
+    /// The times are given by a cron expression.
     Cron {
         /// Five fields, such as `0 3 * * *`.
         cron: String,
-        /// Such as `Europe/Madrid`.
+        /// The time zone of the expression, such as `Europe/Madrid`.
         time_zone: String,
     },
     /// The multiples of this interval since the Unix epoch.
@@ -50,28 +50,28 @@ pub enum Times {
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Missed {
-    /// There is one run for all of them.
+    /// One run is started for all missed times together.
     Once,
-    /// They get no run.
+    /// No run is started for missed times.
     Skip,
-    /// Each gets a run, up to [`Schedule::WAITING_MAX`].
+    /// A run is started for each missed time, up to [`Schedule::WAITING_MAX`].
     All,
 }
 
-/// What happens if a time comes before the last run of its schedule has ended.
+/// Decides what happens if a new run is due before the previous run has ended.
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Overlap {
-    /// It gets no run.
+    /// The new run is not started.
     Skip,
-    /// Its run begins when the earlier ones have ended.
+    /// The new run begins when the earlier runs have ended.
     Queue,
-    /// Its run begins at once.
+    /// The new run begins at once.
     Allow,
 }
 
 impl Schedule {
-    /// The most times of a schedule that wait for their runs.
+    /// At most this many due times of a schedule can wait for their runs.
     pub const WAITING_MAX: usize = 100;
     /// A time counts as missed if it is older than this when it is applied. A change of leader takes much less.
     pub const LATE: Duration = Duration::from_secs(60);

@@ -45,9 +45,9 @@ pub struct SshOptions {
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum HostKeyPolicy {
-    /// Only keys that were recorded before. A host without recorded keys is refused.
+    /// Only recorded keys are trusted. A host without recorded keys is refused.
     Strict,
-    /// The first key that is seen, which is then recorded in the replicated state.
+    /// The first key that a host presents is trusted, and recorded in the replicated state.
     AcceptNew,
     /// Only these keys, in OpenSSH's public key format.
     Pinned(Vec<String>),

@@ -16,7 +16,7 @@ pub struct Token {
     pub hash: TokenHash,
     /// When it expires; `None` for never.
     pub expires: Option<Timestamp>,
-    /// Set if it comes from a login at an identity provider.
+    /// Describes the login, if the token comes from a login at an identity provider.
     pub federated: Option<FederatedLogin>,
 }
 
@@ -26,9 +26,9 @@ pub struct Token {
 pub struct FederatedLogin {
     /// The name of the [`super::IdentityProvider`].
     pub provider: Name,
-    /// The person's name there, at most [`FederatedLogin::USER_BYTES_MAX`].
+    /// The person's name at the provider. It has at most [`FederatedLogin::USER_BYTES_MAX`] bytes.
     pub user: String,
-    /// The groups here that the person's groups there have become.
+    /// The groups of this control plane to which the person's groups at the provider are mapped.
     pub groups: Vec<Name>,
 }
 

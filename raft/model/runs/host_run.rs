@@ -14,12 +14,12 @@ pub struct HostRun {
     pub at: Timestamp,
     /// An actor such as `user/ada`, or `schedule/NAME`, `trigger/NAME`, `webhook/JOB` or `scaling/CLUSTER`.
     pub by: String,
-    /// Its job with the first values, or the titles of its steps on the host.
+    /// The name of the run's job with its first parameter values, or else the titles of the run's steps on the host.
     pub title: String,
     /// Whether it installs a release.
     pub is_release: bool,
-    /// How it went on this host.
+    /// The result of the run on this host.
     pub state: RunState,
-    /// Whether the run has failed, but not here.
+    /// Whether the run has failed, but not on this host.
     pub has_failed_elsewhere: bool,
 }

@@ -1,4 +1,4 @@
-//! What a run knows of the job whose steps it has.
+//! The data that a run keeps about its job.
 
 use serde::{Deserialize, Serialize};
 
@@ -19,17 +19,17 @@ pub struct JobRun {
     pub cluster: Option<Name>,
     /// What happens if an earlier run of the job has not ended.
     pub overlap: Overlap,
-    /// The values of the job's parameters. Typed secrets are erased.
+    /// The values of the job's parameters. Secrets that a person has typed in are erased.
     pub with: Arguments,
-    /// What else its start has chosen.
+    /// The options, other than parameter values, that were chosen when the run was started.
     pub choices: JobChoices,
-    /// Set if it goes host by host.
+    /// If set, the run works on its hosts in batches, with these settings.
     #[since(level::ROLLOUTS)]
     pub pace: Option<Pace>,
-    /// Whether it leaves out the hosts that are done in the run that it repeats.
+    /// Whether the run repeats an earlier run and skips the hosts that were completed there.
     #[since(level::ROLLOUTS)]
     pub is_continued: bool,
-    /// See [`crate::Job::queues_by_cluster`].
+    /// Whether each cluster has its own queue of runs; see [`crate::Job::queues_by_cluster`].
     #[since(level::PLANS)]
     pub queues_by_cluster: bool,
 }
@@ -44,19 +44,19 @@ pub struct OwnTags {
     pub skip_tags: Vec<String>,
 }
 
-/// What the start of a job may choose besides values.
+/// The options, other than parameter values, that can be chosen when a job is started.
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct JobChoices {
     /// The branch, tag or commit of the projects that come from git.
     pub reference: Option<String>,
-    /// Replaces the tags of its playbooks, unless it is empty.
+    /// If this list is not empty, it replaces the tags of the job's playbooks.
     pub tags: Vec<String>,
-    /// Its playbooks skip these, besides their own.
+    /// The job's playbooks skip tasks with these tags, in addition to their own `skip_tags`.
     pub skip_tags: Vec<String>,
     /// Whether its playbooks only show what would change. All other steps are then skipped.
     pub check: bool,
-    /// The names and labels that narrow its hosts. It has a cluster if the start has chosen that.
+    /// Limits the run to the hosts with these names and labels. The selector has a cluster if one was chosen at the start.
     #[since(level::ROLLOUTS)]
     pub hosts: NodeSelector,
     /// Set if the run takes its steps and values from an earlier release, and not from the job as it is now.
@@ -85,9 +85,9 @@ pub struct ReleaseSource {
 pub enum SourceKind {
     /// Another cluster gets the release, with all its steps.
     Promotion,
-    /// A person takes the cluster back to it. Only the steps on the cluster's hosts run.
+    /// A person rolls the cluster back to the release. Only the steps on the cluster's hosts run.
     Rollback,
-    /// The same for the hosts that this failed run has changed, because the job has `rollback: previous`.
+    /// The given run has failed, and its job has `rollback: previous`. So the hosts that the run has changed are rolled back.
     AutomaticRollback(RunId),
 }
 
@@ -97,7 +97,7 @@ impl JobChoices {
         !self.hosts.names.is_empty() || !self.hosts.labels.0.is_empty()
     }
 
-    /// Adds what is wrong with them, whatever the job is.
+    /// Validates the choices, as far as that is possible without knowing the job.
     pub fn validate(&self, errors: &mut ValidationErrors) {
         let is_reference = self.reference.as_deref().is_none_or(GitSource::is_reference);
         errors.require(is_reference, "/ref", "a branch, a tag or a whole commit hash, such as `main`");
@@ -110,7 +110,7 @@ impl JobChoices {
         }
     }
 
-    /// The field of the first choice that only a playbook can follow.
+    /// Returns the field of the first choice that is set and applies only to playbooks.
     pub fn first_for_playbooks(&self) -> Option<&'static str> {
         let all = [
             ("check", self.check),
@@ -120,7 +120,7 @@ impl JobChoices {
         all.into_iter().find_map(|(field, is_chosen)| is_chosen.then_some(field))
     }
 
-    /// The action with these choices. `None` if they don't change it.
+    /// Returns a copy of the action with these choices applied, or `None` if they do not affect it.
     pub fn applied_to(&self, action: &Action) -> Option<Action> {
         if self.first_for_playbooks().is_none() || !action.kind.is_playbook() {
             return None;
@@ -135,7 +135,7 @@ impl JobChoices {
         Some(action)
     }
 
-    /// Whether a step with this action is left out, because it would change something in a check.
+    /// Returns whether a step with this action is skipped. In check mode only playbooks run, because other actions would make changes.
     pub fn skips(&self, action: &Action) -> bool {
         self.check && !action.kind.is_playbook()
     }

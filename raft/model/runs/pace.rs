@@ -1,4 +1,4 @@
-//! How a job goes from host to host: some hosts take all steps before the next ones begin.
+//! Defines how a job runs in batches: one batch of hosts completes all steps before the next batch begins.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,7 +15,7 @@ pub enum HostCount {
 }
 
 impl HostCount {
-    /// How many it is of `total` hosts.
+    /// Returns the number of hosts that this stands for, if there are `total` hosts.
     pub fn of(self, total: usize) -> usize {
         match self {
             HostCount::Hosts(count) => count as usize,
@@ -24,13 +24,13 @@ impl HostCount {
     }
 }
 
-/// The fields of a job that goes host by host.
+/// The settings of a job that runs on its hosts in batches.
 #[stored(fields = 5)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Pace {
     /// The size of a batch. `None` if all hosts after the canaries are one batch.
     pub batch: Option<HostCount>,
-    /// The size of the first batch, in which no host may fail. With 0, it is like the others.
+    /// The size of the first batch, in which no host may fail. With 0, there is no special first batch.
     pub canary: u32,
     /// The job stops once more hosts than this have failed.
     pub max_failures: HostCount,
@@ -44,12 +44,12 @@ pub struct Pace {
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum StepPart {
-    /// Once, on all hosts of its target.
+    /// The step runs once, on all hosts of its target.
     #[default]
     Once,
-    /// Once for each batch.
+    /// The step runs once for each batch.
     Batch,
-    /// The same for a rollback that reaches all hosts that the run has changed.
+    /// The step is a rollback that runs batch by batch on all hosts that the run has changed.
     FullRollback,
 }
 
@@ -124,7 +124,7 @@ impl Pace {
     }
 }
 
-/// Whether a step runs on hosts while the run goes forward.
+/// Returns whether a step does the run's normal work on hosts, as opposed to undoing it or cleaning up.
 fn is_work(step: &Step, action: &Action) -> bool {
     needs_node(action) && step.options.when.is_forward()
 }
@@ -144,7 +144,8 @@ fn has_same_target(one: &Step, other: &Step) -> bool {
     one.target == other.target && one.options.target_template == other.options.target_template
 }
 
-/// A step whose hosts form the batches. Its target is the cluster, or else the one that all steps of the batches have.
+/// Returns a step whose hosts are divided into the batches. Its target is the cluster, or else the target that all steps in the batches
+/// share.
 fn hosts_of<'a>(steps: impl Iterator<Item = &'a Step>) -> Result<&'a Step, (usize, &'static str)> {
     let mut steps: Vec<&Step> = steps.filter(|step| step.options.runs != Some(StepRuns::Once)).collect();
     if let Some(step) = steps.iter().find(|step| step.target == Target::Cluster) {

@@ -7,23 +7,23 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Credential, Kind, ValidationErrors, stored};
 
-/// The most parameters of an action or a job.
+/// An action or a job may have at most this many parameters.
 pub const PARAMETERS_MAX: usize = 32;
 const CHOICES_MAX: usize = 100;
 const PATTERN_BYTES_MAX: usize = 256;
-/// Limits the time that it takes to compile a pattern, and to match it.
+/// A compiled pattern may have at most this many bytes. This limits the time that it takes to compile and to match it.
 const COMPILED_BYTES_MAX: usize = 32 << 10;
 const VALUE_BYTES_MAX: usize = 4 << 10;
-/// The most that all arguments of a step take together, because each run stores them.
+/// All arguments of a step may have at most this many bytes in total, because each run stores them.
 const ARGUMENTS_BYTES_MAX: usize = 16 << 10;
 
 /// A value that an action asks for.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Parameter {
-    /// Also the name of its environment variable.
+    /// The name of the parameter, and of the environment variable that holds its value.
     pub name: String,
-    /// What people are shown when they are asked for it.
+    /// The text that people see when they are asked for a value.
     pub description: String,
     /// The value if a step gives none.
     pub default: Option<String>,
@@ -41,11 +41,11 @@ pub struct Parameter {
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Argument {
-    /// Every viewer can read it.
+    /// A plain value, which every viewer can read.
     Text(String),
-    /// For a secret parameter. Only runs have sealed values, which are sealed for [`Parameter::sealed_path`].
+    /// The value of a secret parameter. Sealed values occur only in runs, and are sealed for [`Parameter::sealed_path`].
     Hidden(Credential),
-    /// It was sealed, and its run has ended.
+    /// The value was sealed, and has been erased because its run has ended.
     Erased,
 }
 
@@ -81,7 +81,7 @@ impl Parameter {
         }
     }
 
-    /// Adds what is wrong with the parameters of an action. `is_free` returns whether a name may be used for a variable.
+    /// Validates the parameters of an action. `is_free` returns whether a name may be used for a variable.
     pub(crate) fn check_all(all: &[Parameter], is_free: fn(&str) -> bool, errors: &mut ValidationErrors) {
         errors.require(all.len() <= PARAMETERS_MAX, "/parameters", "at most 32 parameters");
         let mut names = BTreeSet::new();
@@ -105,7 +105,7 @@ impl Parameter {
         }
     }
 
-    /// Adds what is wrong with the arguments at `pointer`, which are for `parameters`.
+    /// Validates the arguments at `pointer` against `parameters`.
     pub fn check_arguments(
         parameters: &[&Parameter],
         with: &Arguments,
@@ -145,7 +145,7 @@ impl Parameter {
         Parameter::unknown_to(Kind::Action, parameters, name)
     }
 
-    /// The same for the parameters of an object of this kind.
+    /// Returns the error message for an argument that matches none of the parameters of an object of this kind.
     pub fn unknown_to(kind: Kind, parameters: &[&Parameter], name: &str) -> String {
         let known: Vec<&str> = parameters.iter().map(|parameter| parameter.name.as_str()).collect();
         let known = if known.is_empty() { "none".to_string() } else { known.join(", ") };

@@ -1,4 +1,4 @@
-//! How far the run of a job with a [`Pace`](crate::Pace) has come.
+//! The progress of a run whose job has a [`Pace`](crate::Pace).
 
 use std::collections::BTreeMap;
 
@@ -18,22 +18,22 @@ pub struct Rollout {
     pub batch: Vec<Name>,
     /// How many batches have begun, without those that only roll back.
     pub batches: u32,
-    /// How many hosts it had, with those that still waited, when the last batch began.
+    /// The number of hosts in the run when the last batch began, including those that were still waiting.
     pub total: u32,
     /// How many hosts have failed. A release does not count those that were out of service before.
     pub failures: u32,
     /// Whether the present batch only rolls back.
     pub is_rolling_back: bool,
-    /// Why no further host gets the change.
+    /// Why the rollout has stopped changing further hosts, if it has.
     pub stop: Option<Stop>,
-    /// Whether no further batch follows.
+    /// Whether the rollout has ended, so that no further batch begins.
     pub is_over: bool,
-    /// Since when the batch has waited to leave service, or to return.
+    /// Since when the current batch has been waiting to leave service, or to return to it.
     pub waits_since: Option<Elapsed>,
 }
 
 impl Rollout {
-    /// The most hosts of one run.
+    /// One run may work on at most this many hosts.
     pub const HOSTS_MAX: usize = 20_000;
 
     /// Creates a rollout whose first batch has not begun.
@@ -52,8 +52,8 @@ impl Rollout {
         }
     }
 
-    /// Whether the batch with this number has the canaries. Hosts that were left out have proved nothing, and neither have
-    /// those whose failure was not counted.
+    /// Returns whether the batch with this number is the canary batch. Earlier hosts do not count as canaries if they were skipped, or if
+    /// their failure was not counted, because they have proved nothing.
     pub fn is_canary(&self, batch: u32) -> bool {
         self.pace.canary > 0 && !self.hosts.values().any(|host| self.has_gone_first(host, batch))
     }
@@ -85,32 +85,31 @@ pub enum Stop {
 #[stored(fields = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RolloutHost {
-    /// The number of its batch, from 1 on. It is 0 if the run that this one continues has done the work.
+    /// The number of the host's batch, starting at 1. It is 0 if this run continues an earlier run that has already completed the host.
     pub batch: u32,
     /// When the first step began that may have changed it.
     pub changed: Option<Timestamp>,
-    /// Whether it has failed, whatever has become of it since.
+    /// Whether the host has ever failed in this rollout, regardless of its current state.
     pub has_failed: bool,
-    /// What has become of it.
     pub state: HostState,
-    /// Whether it had a fault before a rollback changed it. Its failure then says nothing about the version.
+    /// Whether the host was already faulty before a rollback changed it. If so, its failure does not show that the version is bad.
     #[since(crate::level::RECORDS)]
     pub was_broken: bool,
 }
 
-/// What has become of a host in a rollout.
+/// The state of a host in a rollout.
 #[stored(variants = 9)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum HostState {
-    /// It takes the steps.
+    /// The steps are running on the host.
     Running,
-    /// It has taken all steps.
+    /// The host has completed all steps.
     Done,
     /// A step has failed on it, it has not returned to service, or an alert has begun.
     Failed,
-    /// The run has stopped before all steps had worked on it.
+    /// The run stopped before all steps had run on the host.
     Unfinished,
-    /// All steps have worked on it, but one that may fail has failed, or the run has stopped before its last checks.
+    /// All steps have run on the host, but a step that is allowed to fail has failed, or the run stopped before the host's last checks.
     Unverified,
     /// It is rolled back in a later batch.
     AwaitsRollback,
@@ -118,7 +117,7 @@ pub enum HostState {
     RolledBack,
     /// Its rollback has failed.
     RollbackFailed,
-    /// It was cordoned, or did not answer a release.
+    /// The host was skipped, because it was cordoned or did not answer during a release.
     LeftOut,
 }
 
@@ -130,8 +129,8 @@ pub struct PastBatches {
     pub tasks: Vec<StepTasks>,
     /// How many of these have ended without success.
     pub failed: u32,
-    /// How many of the `failed` ones never began.
+    /// How many of the `failed` tasks never began.
     pub unbegun: u32,
-    /// Its worst result.
+    /// The step's worst result in these batches.
     pub state: Option<StepState>,
 }

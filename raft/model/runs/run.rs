@@ -47,25 +47,25 @@ pub struct Run {
     /// The alerts that the run repairs or reports. A retry has none of its own.
     #[since(level::ALERTS, old_form)]
     pub alerts: Option<Arc<RunAlerts>>,
-    /// The job whose steps it has.
+    /// The job from which the run has its steps, if there is one.
     #[since(level::JOBS, old_form)]
     pub job: Option<Arc<JobRun>>,
-    /// Whether it was cancelled twice. Then its steps that clean up don't run either.
+    /// Whether the run was cancelled twice. In that case, its cleanup steps are skipped too.
     #[since(level::JOBS, old_form)]
     pub is_aborted: bool,
-    /// The first nodes that fit the target of a step, but were not in service.
+    /// The first few nodes that match the target of a step, but were skipped because they were not in service.
     #[since(level::JOBS, old_form)]
     pub left_out: Vec<LeftOut>,
-    /// How many more there were.
+    /// The number of further skipped nodes that `left_out` does not list.
     #[since(level::JOBS, old_form)]
     pub more_left_out: u32,
-    /// For a machine that catches up with a release: the results of that run.
+    /// If this run installs an existing release on a machine that lacks it, these are the step results of the release's original run.
     #[since(level::SCALING, old_form)]
     pub results: BTreeMap<String, String>,
-    /// If its start has chosen tags: the tags that each of its playbooks had itself, by the name of its action.
+    /// If tags were chosen when the run was started, this holds the original tags of each playbook, by the name of its action.
     #[since(level::SCALING, old_form)]
     pub own_tags: BTreeMap<Name, OwnTags>,
-    /// Set if its job goes host by host.
+    /// The progress of the batches. It is set if the run's job works on its hosts in batches.
     #[since(level::ROLLOUTS)]
     pub rollout: Option<Box<Rollout>>,
     /// The run that undoes this failed release, if its job has `rollback: previous`.
@@ -74,7 +74,8 @@ pub struct Run {
     /// For a release: how it conflicted with the cluster's other releases when it began.
     #[since(level::PLANS)]
     pub conflicts: Vec<ReleaseConflict>,
-    /// The first hosts that a rollback has not brought to a confirmed version. For a failed release: those that its rollback leaves out.
+    /// The first few hosts that a rollback has not brought to a confirmed version. For a failed release, these are the hosts that its
+    /// rollback skips.
     #[since(level::RECORDS)]
     pub unconfirmed: Vec<Name>,
 }
@@ -83,7 +84,7 @@ pub struct Run {
 #[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ReleaseConflict {
-    /// This run of this job releases to the cluster at the same time.
+    /// The given run of the given job releases to the cluster at the same time.
     Overlap(RunId, Name),
     /// The order changes: new hosts used to get the release of this job later, and will now get it earlier.
     Order(Name),
@@ -128,9 +129,9 @@ pub struct LeftOut {
     pub step: u32,
     /// The name of the node.
     pub node: Name,
-    /// What was happening to its machine.
+    /// The stage that the node's machine was in.
     pub stage: MachineStage,
-    /// Why, unless the stage says it.
+    /// Why the node was skipped. It is `None` if `stage` already explains that.
     #[since(crate::level::ROTATION)]
     pub reason: Option<LeftOutFor>,
 }
@@ -141,9 +142,9 @@ pub struct LeftOut {
 pub enum LeftOutFor {
     /// A person has taken it out of service.
     Cordoned,
-    /// It does not answer, and would let a release fail.
+    /// The node does not answer, and would make a release fail.
     Unreachable,
-    /// A selector chooses it, but also hosts of the cluster that the start has chosen.
+    /// The step's selector matches the node, but the run is limited to another cluster, which was chosen when it was started.
     OtherCluster,
     /// A trigger has started the run, and a mute covers the node.
     #[since(crate::level::ONE_CHECK)]
@@ -234,7 +235,7 @@ impl Cause {
         }
     }
 
-    /// Who the run counts for in quotas.
+    /// Returns the owner whose quota the run uses.
     pub fn owner(&self) -> RunOwner {
         match self {
             Cause::Person(origin) | Cause::Execute { origin, .. } | Cause::ExecuteSchedule { origin, .. } => {
@@ -248,7 +249,7 @@ impl Cause {
         }
     }
 
-    /// Its type, in the word of the API and of `RSCALER_CAUSE`.
+    /// Returns the type of the cause, as the API and `RSCALER_CAUSE` name it.
     pub fn as_str(&self) -> &'static str {
         match self {
             Cause::Person(_) => "person",
@@ -262,7 +263,7 @@ impl Cause {
     }
 }
 
-/// Who a run counts for. Callers and triggers share the budgets for runs, tasks and output, and each caller and each trigger
+/// The owner whose quota a run uses. Callers and triggers share the budgets for runs, tasks and output, and each caller and each trigger
 /// has its own share.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RunOwner {
@@ -285,9 +286,9 @@ pub enum RunOwner {
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Scope {
-    /// For [`Target::Cluster`] and [`Target::LastNode`].
+    /// The cluster that [`Target::Cluster`] and [`Target::LastNode`] refer to.
     pub cluster: Option<Name>,
-    /// For [`Target::Node`] and [`Target::FiringNode`].
+    /// The node that [`Target::Node`] and [`Target::FiringNode`] refer to.
     pub node: Option<Name>,
 }
 
@@ -333,26 +334,26 @@ pub struct RunStep {
     pub is_inner: bool,
     /// The values that were given for the parameters of its action.
     pub with: Arguments,
-    /// After which results of the earlier steps it runs.
+    /// Decides whether the step runs, depending on the results of the earlier steps.
     pub when: When,
-    /// `None` if it needs no approval.
+    /// The state of the step's approval. It is `None` if the step needs no approval.
     pub approval: Option<StepApproval>,
     /// Whether it runs once, or in each batch.
     #[since(level::ROLLOUTS)]
     pub part: StepPart,
-    /// What it has done in earlier batches.
+    /// The step's tasks and results in earlier batches.
     #[since(level::ROLLOUTS)]
     pub past: PastBatches,
     /// How many of the `failed` tasks failed only because their host was dead. A release continues without these hosts.
     #[since(level::ROTATION)]
     pub excused: u32,
-    /// See [`crate::StepOptions::is_evidence`].
+    /// Whether the step only collects evidence for an incident; see [`crate::StepOptions::is_evidence`].
     #[since(level::EVIDENCE)]
     pub is_evidence: bool,
-    /// The target as the job has it, if that has variables. `target` is what it has resolved to.
+    /// The target as the job defines it, if it contains variables. `target` holds the result of replacing them.
     #[since(level::PLANS)]
     pub target_template: Option<Box<TargetTemplate>>,
-    /// See [`crate::StepOptions::on_rollback`].
+    /// Decides whether a rollback runs the step; see [`crate::StepOptions::on_rollback`].
     #[since(level::RECORDS)]
     pub on_rollback: Option<crate::OnRollback>,
     /// Whether later steps get the value in [`Run::results`] instead of what this step prints.
@@ -361,7 +362,7 @@ pub struct RunStep {
 }
 
 impl RunStep {
-    /// Its tasks in each batch, or its only ones.
+    /// Returns the step's tasks, with one item for each batch. A step without batches has at most one item.
     pub fn rounds(&self) -> impl DoubleEndedIterator<Item = StepTasks> {
         self.past.tasks.iter().copied().chain((self.tasks.count > 0).then_some(self.tasks))
     }
@@ -381,7 +382,8 @@ impl RunStep {
         self.rounds().next().is_some()
     }
 
-    /// Whether it has failed for another reason than dead hosts that a release goes on without. Missing evidence is no failure.
+    /// Returns whether the step counts as failed. It does not if it only collects evidence, or if it failed only on dead hosts that a
+    /// release skips.
     pub fn has_failed(&self) -> bool {
         self.state == StepState::Failed
             && !self.is_evidence
@@ -411,7 +413,7 @@ impl RunStep {
     }
 }
 
-/// How far the approval of a step has come.
+/// The state of the approval of a step.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct StepApproval {

@@ -11,11 +11,11 @@ use crate::{Alert, Name, Timestamp, stored};
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct RunAlerts {
-    /// For a repair: the alarm that has started it.
+    /// If the run is a repair, this is the alarm that started it.
     pub unit: Option<Name>,
-    /// For a message, the first of them are those of its details.
+    /// The alerts. If the run sends a message, the first alerts correspond to the message's details.
     pub alerts: Vec<RunAlert>,
-    /// How many more a message is about.
+    /// The number of further alerts that the message covers, but `alerts` does not list.
     pub left_out: u32,
     /// For a message to a pager: the [key](crate::Paging::key) of its incidents.
     #[since(INCIDENTS)]
@@ -28,9 +28,9 @@ pub struct RunAlerts {
 pub struct RunAlert {
     /// The alert. If it has ended, this is its state at the last notification.
     pub alert: Arc<Alert>,
-    /// When it began to fire. Only for a message.
+    /// When the alert began to fire. It is only set if the run sends a message.
     pub since: Option<Timestamp>,
-    /// False if it is over.
+    /// Whether the alert is still firing.
     pub fires: bool,
     /// For a message: the incident that it belongs to.
     #[since(INCIDENTS)]

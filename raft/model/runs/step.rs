@@ -12,7 +12,7 @@ use crate::{
     Role, StepRuns, ValidationErrors, level, stored,
 };
 
-/// The most steps of a run.
+/// A run may have at most this many steps.
 pub const STEPS_MAX: usize = 64;
 const EVIDENCE_TIMEOUT_MAX: Duration = Duration::from_secs(300);
 
@@ -20,7 +20,7 @@ const EVIDENCE_TIMEOUT_MAX: Duration = Duration::from_secs(300);
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Step {
-    /// The name of a stored action. It has no meaning beside `inline`, so read it through [`Step::named`].
+    /// The name of a stored action. It has no meaning if `inline` is set, so read it through [`Step::named`].
     pub action: Name,
     /// The nodes on which it acts.
     pub target: Target,
@@ -28,7 +28,7 @@ pub struct Step {
     pub on_failure: OnFailure,
     /// The further settings, which most steps leave at their defaults.
     pub options: StepOptions,
-    /// The action, if the step holds it itself.
+    /// The action, if it is defined inline in the step.
     #[since(level::ROLLOUTS)]
     pub inline: Option<Arc<Action>>,
 }
@@ -39,15 +39,15 @@ pub struct Step {
 pub struct StepOptions {
     /// Values for the parameters of the action.
     pub with: Arguments,
-    /// After which results of the earlier steps it runs.
+    /// Decides whether the step runs, depending on the results of the earlier steps.
     pub when: When,
-    /// Who has to agree before it begins.
+    /// If set, a person must approve the step before it begins.
     pub approval: Option<Approval>,
     /// Replaces the timeout of the action.
     pub timeout: Option<Duration>,
     /// Replaces the retries of the action.
     pub retry: Option<Retry>,
-    /// Replaces the result of the action.
+    /// Replaces the action's `result`: the name of the variable in which later steps get its output.
     #[since(level::ROLLOUTS)]
     pub result: Option<String>,
     /// Whether that result is sealed, and never shown.
@@ -56,7 +56,7 @@ pub struct StepOptions {
     /// Whether a rollback reaches all hosts that the run has changed, and not only those of the failed batch.
     #[since(level::ROLLOUTS)]
     pub is_full_rollback: bool,
-    /// Whether it only looks at a host, and its output belongs to the incident. Its failure stops nothing.
+    /// Whether the step only collects evidence on a host. Its output is added to the incident, and its failure does not stop the run.
     #[since(level::EVIDENCE)]
     pub is_evidence: bool,
     /// How often it runs in a job with batches. With `None`, its target decides.
@@ -74,30 +74,30 @@ pub struct StepOptions {
 #[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum OnRollback {
-    /// The step runs, and makes its result anew.
+    /// The rollback runs the step again, and the step produces a new result.
     Repeat,
     /// The rollback skips the step, because it is not part of the version. A migration is an example.
     Skip,
 }
 
-/// After which results of the earlier steps a step runs.
+/// Decides whether a step runs, depending on the results of the earlier steps.
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum When {
-    /// If no earlier step has stopped the run.
+    /// The step runs if no earlier step has stopped the run.
     #[default]
     Succeeded,
-    /// If an earlier step has failed, even one with [`OnFailure::Continue`].
+    /// The step runs if an earlier step has failed, even one with [`OnFailure::Continue`].
     Failed,
-    /// In both cases.
+    /// The step runs whether the earlier steps have succeeded or failed.
     Always,
-    /// Like [`When::Succeeded`], but only if the alert that started the run still fires.
+    /// The step runs as with [`When::Succeeded`], but only if the alert that started the run still fires.
     #[since(crate::level::ALERTS)]
     Firing,
-    /// Like [`When::Always`], and also after a cancel.
+    /// The step runs as with [`When::Always`], and also after the run was cancelled.
     #[since(crate::level::JOBS)]
     Finally,
-    /// Only after a cancel.
+    /// The step runs only after the run was cancelled.
     #[since(crate::level::JOBS)]
     Cancelled,
 }
@@ -118,9 +118,9 @@ impl When {
 #[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Approval {
-    /// The least role that may approve or reject it.
+    /// The lowest role that may approve or reject the step.
     pub role: Role,
-    /// How long the step waits. Then it fails.
+    /// The step fails if nobody decides within this time.
     pub within: Duration,
 }
 
@@ -140,17 +140,17 @@ impl Step {
         Name::new("rscaler.inline").expect("this is a name")
     }
 
-    /// The name of its action, unless it holds that itself.
+    /// Returns the name of the step's stored action, or `None` if the action is inline.
     pub fn named(&self) -> Option<&Name> {
         self.inline.is_none().then_some(&self.action)
     }
 
-    /// Its action. `find` looks up a stored one.
+    /// Returns the step's action. `find` looks up a stored action by its name.
     pub fn action_in<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Option<&'a Action> {
         self.inline.as_deref().or_else(|| find(&self.action))
     }
 
-    /// The variable in which later steps get what it prints.
+    /// Returns the name of the variable in which later steps get this step's output.
     pub fn result_in<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Option<&'a String> {
         self.options.result.as_ref().or_else(|| self.action_in(find)?.result.as_ref())
     }
@@ -195,7 +195,7 @@ impl Step {
         }
     }
 
-    /// Adds what is wrong with the field `steps` of an object. `state/objects/validate/steps.rs` checks them with their actions.
+    /// Validates the field `steps` of an object. `state/objects/validate/steps.rs` validates the steps together with their actions.
     pub(crate) fn check_all(steps: &[Step], errors: &mut ValidationErrors) {
         Step::check_each(steps, errors);
         if let Some(position) = steps.iter().position(|step| step.options.is_evidence) {
@@ -204,7 +204,7 @@ impl Step {
         }
     }
 
-    /// The same for a trigger.
+    /// Validates the steps of a trigger, including the rules for steps that collect evidence.
     pub(crate) fn check_of_trigger(steps: &[Step], errors: &mut ValidationErrors) {
         Step::check_each(steps, errors);
         let first_repair = steps.iter().take_while(|step| step.options.is_evidence).count();
@@ -240,7 +240,7 @@ impl Step {
             let mut own = ValidationErrors::default();
             inline.iter().for_each(|action| action.check(&mut own));
             for (pointer, detail) in own.found {
-                // The parameters of such an action are the values of its step.
+                // Report errors in the parameters of an inline action at `with`, because these parameters are the values of its step.
                 let field =
                     if pointer.starts_with("/parameters") { "with" } else { pointer.trim_start_matches('/') };
                 errors.fail(&at(field), detail);
@@ -303,7 +303,7 @@ pub enum Target {
     /// The nodes that the script of the action chooses. Only in runs: a stored step has [`Target::Nowhere`] for this.
     #[since(crate::level::JOBS)]
     Script,
-    /// How the `job` of a trigger or a schedule is encoded: see `old_forms`. No valid step has it.
+    /// Marks the step that encodes the `job` of a trigger or a schedule: see `old_forms`. No valid step has this target.
     #[since(crate::level::JOBS)]
     Job,
 }

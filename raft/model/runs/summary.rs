@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use crate::{Action, ActionContent, ActionKind, CommandAction, Value};
 
-/// The longest summary, in characters.
+/// A summary has at most this many characters.
 const CHARS_MAX: usize = 100;
 /// How many bytes of a script are searched for the line to show.
 const SEARCHED_BYTES: usize = 4 << 10;

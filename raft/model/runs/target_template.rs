@@ -21,13 +21,13 @@ static VARIABLE: LazyLock<Regex> =
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct TargetTemplate {
-    /// If it is set, the other fields are empty.
+    /// The name of a single host. If it is set, the other fields are empty.
     pub node: Option<String>,
-    /// See [`NodeSelector::cluster`].
+    /// The template for [`NodeSelector::cluster`].
     pub cluster: Option<String>,
-    /// See [`NodeSelector::names`].
+    /// The templates for [`NodeSelector::names`].
     pub names: Vec<String>,
-    /// See [`NodeSelector::labels`].
+    /// The template for [`NodeSelector::labels`].
     pub labels: LabelSelector,
 }
 
@@ -88,7 +88,7 @@ pub fn needs_cluster(step: &Step) -> bool {
     step.target.needs_run_cluster() || read.any(|variable| !matches!(variable, Variable::Parameter(_)))
 }
 
-/// A target with all hosts that the template can choose, whatever the values are. Rights are checked against it.
+/// Returns a target that includes every host that the template can choose with any values. Rights are checked against this target.
 pub fn widest(template: &TargetTemplate) -> Target {
     let mut labels = template.labels.clone();
     labels.0.retain(|(_, condition)| !exact_value(condition).is_some_and(|value| value.contains('$')));
@@ -104,8 +104,8 @@ pub fn resolve(template: &TargetTemplate, values: &TargetValues<'_>) -> Result<T
     fill(template, &|variable| value_of(variable, values)).map_err(|error| error.to_string())
 }
 
-/// Whether a run can choose this host, apart from the template's `cluster`. A parameter may have any of its choices, or any
-/// value if it has none. The argument `cluster` is that of the run.
+/// Returns whether a run can choose this host, ignoring the template's `cluster`. A parameter may have any of its choices, or any value if
+/// it has none. The argument `cluster` is the run's cluster.
 pub fn can_choose(
     template: &TargetTemplate,
     cluster: (&Name, &BTreeMap<String, String>),
@@ -118,7 +118,7 @@ pub fn can_choose(
     let mut included = names.iter().filter(|name| !name.starts_with('!')).peekable();
     let has_name =
         included.peek().is_none() || included.any(|name| can_become(name, host.as_str(), job, &values));
-    // An exclusion with variables may have another value in the next run.
+    // Exclusions with variables are ignored, because they may have another value in the next run.
     let is_excluded = names
         .iter()
         .filter_map(|name| name.strip_prefix('!'))
@@ -164,7 +164,7 @@ fn wildcards_as_regex(text: &str) -> String {
     regex::escape(text).replace(r"\*", ".*").replace(r"\?", ".")
 }
 
-/// Adds what is wrong with the template at `pointer`, whatever its values will be.
+/// Validates the template at `pointer`, as far as that is possible without the values of its variables.
 pub(crate) fn check(template: &TargetTemplate, job: &Job, pointer: &str, errors: &mut ValidationErrors) {
     if texts(template).any(|text| text.len() > TEXT_BYTES_MAX) {
         return errors.fail(pointer, "a name or a value has at most 255 bytes");

@@ -66,22 +66,22 @@ pub struct Task {
 impl Task {
     /// How often a task is retried after it was lost with its executor.
     pub const LOSSES_MAX: u32 = 10;
-    /// The most finished attempts that are kept.
+    /// A task keeps at most this many finished attempts.
     pub const HISTORY_MAX: usize = 20;
     /// How many bytes of a task's output are kept, over all its attempts. If there is more, the middle is cut.
     pub const OUTPUT_BYTES_MAX: u64 = 4 << 20;
-    /// The longest text that an executor keeps about how far a task has come.
+    /// The text in which an executor records a task's progress may have at most this many bytes.
     pub const STAGE_BYTES_MAX: usize = 4 << 10;
     /// The message of a task that was cancelled while it waited.
     pub const CANCELLED_EARLY: &str = "it was cancelled before it began";
 
-    /// The attempt that was lost after it began, unless a later one has found out more.
+    /// Returns the latest attempt that began to run, if that attempt was lost.
     pub fn lost_attempt(&self) -> Option<&Attempt> {
         let last = self.history.iter().rfind(|attempt| attempt.started.is_some());
         last.filter(|attempt| attempt.state == TaskState::Lost)
     }
 
-    /// The reason of its end, if it is cancelled before its next attempt begins.
+    /// Returns the reason to record if the task is cancelled before its next attempt begins.
     pub fn why_cancelled_early(&self) -> &'static str {
         match self.lost_attempt() {
             Some(_) => "it was cancelled, but what a lost attempt began may go on until its time limit",
@@ -118,7 +118,7 @@ pub struct Question {
 }
 
 impl Question {
-    /// The largest text and the largest default answer.
+    /// The text of a question and its default answer may each have at most this many bytes.
     pub const BYTES_MAX: usize = 4 << 10;
 }
 
@@ -145,7 +145,7 @@ pub enum TaskState {
 }
 
 impl TaskState {
-    /// Whether the task has ended for good.
+    /// Returns whether the task has ended and will not run again.
     pub fn is_final(self) -> bool {
         !matches!(self, TaskState::Queued | TaskState::Assigned | TaskState::Running)
     }
@@ -177,7 +177,7 @@ pub struct Attempt {
     pub state: TaskState,
     /// Exit code, if there is one.
     pub exit_code: Option<i32>,
-    /// Why it ended like that.
+    /// Why the attempt ended with this result.
     pub reason: Option<String>,
 }
 
@@ -189,7 +189,7 @@ impl Attempt {
     }
 }
 
-/// Which stream of a task's output.
+/// Identifies one of the streams of a task's output.
 #[stored(variants = 5)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Stream {
@@ -239,7 +239,7 @@ impl TaskFile {
     pub const BYTES_MAX: usize = 8 << 20;
     /// The longest name, in bytes.
     pub const NAME_BYTES_MAX: usize = 255;
-    /// The most files of one task.
+    /// One task may leave at most this many files.
     pub const PER_TASK_MAX: usize = 64;
     /// How many bytes the files of one task may have together.
     pub const BYTES_PER_TASK_MAX: u64 = 16 << 20;

@@ -6,7 +6,8 @@ const CHARS_MAX: usize = 60;
 /// How many lines of a script are searched for its leading comment.
 const LINES_SEARCHED: usize = 8;
 
-/// The name of the step's action, or else the comment with which its script begins, or else the beginning of what it does.
+/// Returns the title of a step: the name of its action, or else the leading comment of its script, or else the start of the action's
+/// summary.
 pub fn step_title(name: Option<&Name>, action: &Action) -> String {
     if let Some(name) = name {
         return name.to_string();
@@ -15,7 +16,7 @@ pub fn step_title(name: Option<&Name>, action: &Action) -> String {
         ActionKind::Command(command) => {
             leading_comment(&command.script).map_or_else(|| action.summary(), str::to_string)
         }
-        // `scp` asks for the subsystem `sftp`. Before OpenSSH 9, it runs `scp` on the host.
+        // Recognize file copies: `scp` requests the subsystem `sftp`, and before OpenSSH 9 it ran `scp` on the host.
         ActionKind::Terminal(terminal) => match terminal.command.as_deref() {
             None => action.summary(),
             Some("sftp") => "copy files (SFTP)".to_string(),
@@ -30,7 +31,8 @@ pub fn step_title(name: Option<&Name>, action: &Action) -> String {
     short_line(&title, CHARS_MAX)
 }
 
-/// At most `chars_max` characters, none of which could mislead a reader. It ends with `…` if it was cut.
+/// Returns the text with at most `chars_max` characters, and without characters that could mislead a reader. The result ends with `…` if
+/// it was cut.
 pub fn short_line(text: &str, chars_max: usize) -> String {
     let mut line: String = text.chars().take(chars_max).collect();
     if line.len() < text.len() {

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Elapsed, Name, RunId, ScalingFailure, Target, Timestamp, stored};
 
-/// An action that declares this parameter is run with `list` to set the members, and then with `drain` to wait for old requests.
+/// An action that declares this parameter runs twice: with the value `list` to set the members, and then with `drain` to wait until open
+/// requests have ended.
 pub const PHASE_PARAMETER: &str = "rscaler_phase";
 
 /// The address of each member.
@@ -28,29 +29,29 @@ pub enum BalancerId {
 #[stored(fields = 12)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct BalancerRecord {
-    /// The balancer.
     pub id: BalancerId,
-    /// Only the planner reads this.
+    /// The state of the balancer as the planner last saw it. Only the planner reads this field.
     pub baseline: Baseline,
-    /// The list of the last run.
+    /// The member list that the last run has sent.
     pub sent: Members,
-    /// That run, until it ends.
+    /// The last run that sends the member list. It is `None` once that run has ended.
     pub run: Option<RunId>,
-    /// When that run began or, if it is over, ended.
+    /// When the last run began or, if it has ended, when it ended.
     pub since: Timestamp,
-    /// Whether that run leaves the wait for old requests to a further run.
+    /// Whether the last run only sets the members, so that a separate run must wait for open requests to end.
     pub defers_drain: bool,
-    /// Set from a failed run until one succeeds.
+    /// Describes the failed runs since the last success. It is cleared when a run succeeds.
     pub failure: Option<RepeatedFailure>,
     /// The members in the last run that succeeded, and in those that partly succeeded since. `None` before the first success.
     pub confirmed: Option<BTreeSet<Name>>,
     /// The hosts to which it may send new requests.
     pub listed: BTreeSet<Name>,
-    /// The hosts that have left its list, and may still answer old requests. Each has the run that waits for these, if one does.
+    /// The hosts that were removed from the balancer's list, but may still be answering open requests. Each has the run that waits for
+    /// these requests, if there is one.
     pub draining: BTreeMap<Name, Option<RunId>>,
-    /// The open runs that wait for old requests.
+    /// The unfinished runs that wait for open requests to end.
     pub drain_runs: BTreeSet<RunId>,
-    /// Set from a failure of such a run until no host drains.
+    /// It is set when one of the `drain_runs` fails, and cleared when no host is draining any more.
     pub drain_failure: Option<RepeatedFailure>,
 }
 
@@ -92,11 +93,11 @@ pub struct RepeatedFailure {
 pub struct Baseline {
     /// A digest of its entries, their actions and files, and the identities of its hosts. A restore clears it.
     pub configuration: Option<[u8; 32]>,
-    /// Of a large target, this has only the first hosts.
+    /// The hosts on which the balancer runs. If its target has many hosts, only the first are included.
     pub hosts: BTreeMap<Name, BalancerHost>,
     /// Whether a reading has ever shown exactly the members. If not, the action may name its servers in another way.
     pub has_matched: bool,
-    /// How often it got the list again since a reading last matched.
+    /// How many times the member list was sent again since a reading last matched it.
     pub corrections: u32,
 }
 
@@ -116,11 +117,10 @@ pub struct BalancerHost {
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct BalancerChanges {
-    /// The cluster.
     pub cluster: Name,
-    /// A digest of its `balancers` and their actions. Nothing is stored if they were edited since.
+    /// A digest of the cluster's `balancers` and their actions. The changes are not stored if these were edited in the meantime.
     pub version: [u8; 32],
-    /// In the order in which they are applied.
+    /// The changes, in the order in which they are applied.
     pub changes: Vec<(BalancerId, BalancerChange)>,
 }
 
@@ -130,11 +130,11 @@ pub struct BalancerChanges {
 pub enum BalancerChange {
     /// Begins a run with the cluster's members as they are when this is applied.
     Tell {
-        /// The steps of the run.
+        /// The entries that become the steps of the run.
         entries: Vec<u32>,
-        /// Those that get `list` for [`PHASE_PARAMETER`].
+        /// The entries that get the value `list` for [`PHASE_PARAMETER`].
         phased: Vec<u32>,
-        /// Replaces the stored one.
+        /// This baseline replaces the stored one.
         baseline: Baseline,
         /// Why the balancer is sent the member list.
         reason: TellReason,
@@ -163,6 +163,6 @@ pub enum TellReason {
     Returned,
     /// The control plane was restored from a backup.
     Restored,
-    /// A reading shows other members.
+    /// A reading shows that the balancer has different members than it should have.
     Differs,
 }

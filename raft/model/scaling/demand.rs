@@ -1,4 +1,4 @@
-//! How many nodes a cluster has needed, hour by hour, and what that says about the coming hours.
+//! Records how many nodes a cluster has needed in each hour, and forecasts the coming hours from these numbers.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,8 @@ const WEEK_HOURS: i64 = 7 * 24;
 /// How many earlier weeks a forecast uses.
 const WEEKS: i64 = 3;
 
-/// The most nodes that the targets of a policy wanted in each hour of the last three weeks, by hours since the Unix epoch.
+/// The highest number of nodes that a policy's target rules asked for in each hour of the last three weeks. The key counts hours since the
+/// Unix epoch.
 #[stored]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Demand(BTreeMap<i64, u32>);
@@ -31,8 +32,8 @@ impl Demand {
         }
     }
 
-    /// The start of each hour from `from` to `to` that is known from earlier weeks, with the nodes that it will probably need.
-    /// That is the lower median of these weeks, so that a single incident is not expected again.
+    /// Returns the start of each hour from `from` to `to` that has data from earlier weeks, with the expected number of nodes. That number
+    /// is the lower median of these weeks, so that a single incident does not raise the forecast.
     pub fn forecast(&self, from: Timestamp, to: Timestamp) -> impl Iterator<Item = (Timestamp, u32)> {
         (hour(from)..=hour(to)).filter_map(|hour| {
             let weeks = (1..=WEEKS).filter_map(|week| self.0.get(&(hour - week * WEEK_HOURS)));

@@ -49,7 +49,7 @@ pub enum HealthGate {
     Returning,
     /// The host has failed the health check.
     Unhealthy,
-    /// The host does not answer. That is no reason to replace it: only the peers may be cut off.
+    /// The host does not answer. It is not replaced for this reason alone, because it may only be the peers that can't reach it.
     Silent,
 }
 
@@ -71,7 +71,8 @@ pub struct Health {
 
 /// The planner's further conclusions about a host.
 ///
-/// Feature level 12 has no records, so there the planner also remembers things in the fields from `left_at` on.
+/// Feature level 12 has no separate record for each host. At that level, the planner also keeps its own state in `left_at` and the fields
+/// after it.
 #[stored(fields = 9)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct HealthNotes {
@@ -87,7 +88,8 @@ pub struct HealthNotes {
     pub left_at: Option<Timestamp>,
     /// When a healthy reading last brought the host into service.
     pub joined_at: Option<Timestamp>,
-    /// When the host's present wait began.
+    /// If `is_needed` is set, this is since when the balancers could do without the host. Otherwise it is since when the host has been
+    /// silent.
     pub overloaded_at: Option<Timestamp>,
     /// How often in a row the host has become unhealthy.
     pub relapses: u32,
@@ -96,7 +98,7 @@ pub struct HealthNotes {
 }
 
 impl HealthNotes {
-    /// Forgets all that the health check has shown.
+    /// Returns the notes without everything that was concluded from the health check.
     #[must_use]
     pub fn without_check(self) -> HealthNotes {
         HealthNotes { is_dead: self.is_dead, has_stand_in: self.has_stand_in, ..HealthNotes::default() }

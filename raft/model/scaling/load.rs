@@ -1,7 +1,7 @@
-//! What a target remembers of its load: a smoothed level, the trend of that, and the noise around it (Holt's method).
+//! Smooths the load that a target rule measures, by estimating its level, its trend and its noise (Holt's method).
 //!
-//! A value far from the level is an *outlier*. It moves the estimates only a little, so a spike is soon forgotten. If outliers on
-//! one side last, the load has shifted, and the level follows at once. Smoothing alone would be slow then, and would overshoot.
+//! A value far from the level is an *outlier*. It moves the estimates only a little, so a spike is soon forgotten. If outliers on one side
+//! last, the load has shifted, and the level follows at once. Smoothing alone would be slow then, and would overshoot.
 //!
 //! The arithmetic is plain IEEE 754 in a fixed order, which gives the same result on every peer.
 
@@ -17,7 +17,7 @@ const UNIT_MAX: Duration = Duration::from_secs(240);
 const LEVEL_UNITS: f64 = 1.0;
 const TREND_UNITS: f64 = 5.0;
 const NOISE_UNITS: f64 = 10.0;
-/// How much room is kept for the noise, in multiples of it.
+/// The expected load includes a safety margin of this many times the noise.
 const HEADROOM: f64 = 1.1;
 /// Values that are not outliers update the estimates this many times per unit.
 const UPDATES_PER_UNIT: u32 = 24;
@@ -33,7 +33,7 @@ const CLOCK_LAG: Duration = Duration::from_secs(2);
 pub struct Load {
     at: Timestamp,
     level: f64,
-    /// The change of the level in a second.
+    /// The change of the level per second.
     trend: f64,
     /// The mean distance of the values from the level.
     noise: f64,
@@ -55,7 +55,7 @@ pub struct LoadReading {
 }
 
 impl Load {
-    /// A load of which one value is known.
+    /// Creates an estimate from the first measured value.
     pub fn new(value: f64, now: Timestamp) -> Load {
         Load { at: now, level: value, trend: 0.0, noise: 0.0, outliers: None }
     }
@@ -108,7 +108,7 @@ impl Load {
         }
     }
 
-    /// How many nodes it needs by the time that new ones would serve, with room for the noise.
+    /// Returns how many nodes will be needed by the time that new nodes could serve, including a margin for the noise.
     pub fn expected(&self, policy: &ScalingPolicy) -> f64 {
         let ahead = (policy.warm_up * 2).min(policy.cooldown_in.min(UNIT_MAX) * 2);
         self.level + self.trend.max(0.0) * ahead.as_secs_f64() + HEADROOM * self.noise
@@ -120,7 +120,8 @@ impl Load {
     }
 
     fn shifted_to(self, value: f64, now: Timestamp) -> Load {
-        // The noise of independent requests falls with the root of their number.
+        // Scale the noise down at a lower load, because the noise of independent requests is proportional to the square root of their
+        // number.
         let noise = self.noise * (value.max(1.0) / self.level.max(1.0)).sqrt().min(1.0);
         Load { noise, ..Load::new(value, now) }
     }

@@ -21,11 +21,10 @@ use crate::{
 #[stored(fields = 16)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Machine {
-    /// The cluster in which it has a place.
+    /// The cluster that the machine belongs to.
     pub cluster: Name,
     /// The provider that creates and deletes the machine.
     pub source: MachineSource,
-    /// How far it has come.
     pub stage: MachineStage,
     /// When it entered this stage.
     pub since: Timestamp,
@@ -66,15 +65,16 @@ pub struct Machine {
 #[stored(fields = 7)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Application {
-    /// The last task before it came into service. Unlike times, these ids show exactly which steps it has missed.
+    /// The id of the last task that existed before the machine came into service. Unlike times, task ids show exactly which steps the
+    /// machine has missed.
     pub serves_after: Option<TaskId>,
-    /// It has all releases of its cluster up to this number.
+    /// The machine has all releases of its cluster up to this number.
     pub release: u64,
-    /// The run that gives it the release with this number.
+    /// The run that is installing a missed release on the machine, and the number of that release.
     pub catch_up: Option<(RunId, u64)>,
-    /// Since when it is among the results of the policy's `unhealthy`.
+    /// Since when the policy's expression `unhealthy` has returned the machine.
     pub ailing: Option<Timestamp>,
-    /// Whether that has lasted for `unhealthy_for`.
+    /// Whether `unhealthy` has returned the machine for at least `unhealthy_for`.
     pub is_unhealthy: bool,
     /// Whether it was ever found healthy after its warm-up.
     pub is_proven: bool,
@@ -85,7 +85,7 @@ pub struct Application {
 impl Machine {
     /// The longest token, id and description, in bytes.
     pub const TEXT_BYTES_MAX: usize = 256;
-    /// How many peers must get no answer from a machine before it is replaced, if there are that many.
+    /// A machine is replaced only after this many peers have failed to reach it, if the control plane has that many peers.
     pub const WITNESSES: usize = 2;
 
     /// Whether its provider or a peer finds that it does not work.
@@ -93,7 +93,7 @@ impl Machine {
         self.impaired || self.unreachable.is_some()
     }
 
-    /// Its availability zone, which every release has named second in [`Machine::details`].
+    /// Returns the machine's availability zone. Every release has written it as the second item of [`Machine::details`].
     pub fn zone(&self) -> Option<&str> {
         self.details.split(", ").nth(1)
     }
@@ -132,7 +132,7 @@ impl MachineSource {
     }
 }
 
-/// How far a machine has come.
+/// The stages in the life of a machine.
 #[stored(variants = 7)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum MachineStage {
@@ -162,13 +162,13 @@ pub enum ReplaceReason {
     Impaired,
     /// A person renews all machines of the cluster.
     Renewed,
-    /// It was made to replace another machine, which stays after all.
+    /// The machine was launched to replace another machine, but that one is now being kept.
     Surplus,
     /// A load balancer or its policy finds it unhealthy, or its provider is going to retire it.
     Unhealthy,
     /// It is a spot instance that the provider takes back.
     Interrupted,
-    /// A person has asked for it.
+    /// A person has asked to replace the machine.
     #[since(SCALING)]
     Requested,
     /// It could not get a release of its cluster.
@@ -180,12 +180,12 @@ pub enum ReplaceReason {
 #[stored(variants = 5, fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum MachineReport {
-    /// The provider is about to be asked for it, with this token.
+    /// The task is about to order the machine from the provider, with this token.
     Requested {
         /// Stored as [`Machine::token`].
         token: String,
     },
-    /// The provider makes it.
+    /// The provider has accepted the order, and is creating the machine.
     Made {
         /// Stored as [`Machine::instance`].
         instance: String,
@@ -196,27 +196,28 @@ pub enum MachineReport {
     Started {
         /// The host name or address for the node.
         hostname: String,
-        /// The SSH port; `None` for that of the profile.
+        /// The SSH port. With `None`, the port of the SSH profile is used.
         port: Option<u16>,
     },
-    /// It has come this far.
+    /// The machine has reached this stage.
     Reached(MachineStage),
     /// It no longer exists.
     Gone,
-    /// As `Requested`, but the state also chooses what the order asks for ([`crate::MachineFacts::choice`]).
+    /// The task is about to order the machine, as with `Requested`. In addition, the state chooses what to order
+    /// ([`crate::MachineFacts::choice`]).
     #[since(MACHINE_FACTS, fields = 3)]
     Ordering {
         /// Stored as [`Machine::token`].
         token: String,
         /// The zones of the profile's subnets, as far as the provider reports them.
         zones: BTreeMap<String, String>,
-        /// Why the order with the last token is given up.
+        /// Why the previous order is abandoned, if there was one.
         missed: Option<OrderMiss>,
     },
-    /// It is about to be registered there.
+    /// The machine is about to be registered with these load balancers.
     #[since(MACHINE_FACTS)]
     Registering(Vec<Registration>),
-    /// It waits for this, or no longer waits.
+    /// The machine waits for the given reason. `None` means that it no longer waits.
     #[since(MACHINE_FACTS)]
     Waits(Option<String>),
     /// The provider would refuse to delete it, so it stays in service.

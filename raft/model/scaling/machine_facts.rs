@@ -16,25 +16,26 @@ pub struct MachineFacts {
     pub choice: Option<MachineChoice>,
     /// How many instance types had no capacity in this round, by subnet and by whether they were spot instances.
     pub tried: BTreeMap<(Option<String>, bool), u32>,
-    /// How often all choices were tried in vain.
+    /// How many times all choices were tried without success.
     pub rounds: u32,
-    /// The load balancers that may send it requests. Each is stored before the machine is registered with it. `None` if an earlier
-    /// release has registered it: then they are those of its profile.
+    /// The load balancers that may send requests to the machine. Each is stored before the machine is registered with it. `None` means
+    /// that an earlier release registered the machine, with the load balancers of its profile.
     pub registered: Option<Vec<Registration>>,
-    /// Whether it is known that it was never in service.
+    /// Whether the machine is known never to have been in service.
     pub never_served: bool,
     /// Whether a load balancer has found it unhealthy for too long.
     pub unhealthy: bool,
-    /// What keeps it from its next stage.
+    /// Why the machine has not reached its next stage yet.
     pub waiting: Option<MachineWait>,
-    /// The `remove-node` action, with its arguments, whose run has ended before its steps. It is repeated as a whole.
+    /// The `remove-node` action and its arguments, if its run ended before it reached the action's steps. The whole action is then run
+    /// again.
     pub unfinished: Option<(Name, Arguments)>,
 }
 
 impl MachineFacts {
     /// The longest connection draining time of an AWS load balancer, plus a margin until AWS reports that draining has ended.
     pub const DRAIN_MAX: Duration = Duration::from_secs(3600 + 120);
-    /// The most registrations of a machine, and the most subnets in a report.
+    /// A machine may have at most this many registrations, and a report at most this many subnets.
     pub const LIST_MAX: usize = 256;
 }
 
@@ -42,9 +43,10 @@ impl MachineFacts {
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct MachineChoice {
-    /// `None` if the launch template has one.
+    /// The instance type. With `None`, the type of the launch template is used.
     pub instance_type: Option<String>,
-    /// `None` for the one of the launch template or of the account. For a machine profile: its zone, or the host of its pool.
+    /// The subnet. With `None`, the subnet of the launch template or the account's default is used. For a machine profile, this holds the
+    /// zone, or the host from its pool.
     pub subnet: Option<String>,
     /// The availability zone of the subnet, if it is known.
     pub zone: Option<String>,
@@ -75,17 +77,16 @@ pub enum OrderMiss {
     Zone,
 }
 
-/// A machine as a load balancer knows it.
+/// The registration of a machine with a load balancer.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Registration {
-    /// What sends the requests.
     pub balancer: Balancer,
     /// The id of the instance, or its IP address in a target group of type `ip`.
     pub target: String,
 }
 
-/// Something that sends requests to machines.
+/// A load balancer or target group of AWS, which sends requests to machines.
 #[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Balancer {
@@ -109,7 +110,7 @@ pub struct MachineWait {
 #[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct FailedSubnet {
-    /// How often in a row. Machines that fail together count as one.
+    /// How many times in a row machines have failed in the subnet. Machines that fail together count as one failure.
     pub failures: u32,
     /// Until then, other subnets are preferred.
     pub avoided_until: Elapsed,

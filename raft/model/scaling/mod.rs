@@ -27,33 +27,33 @@ pub struct Scaling {
     pub max: Option<u32>,
     /// When the desired number last grew.
     pub grown: Option<Timestamp>,
-    /// When it last shrank.
+    /// When the desired number last shrank.
     pub shrunk: Option<Timestamp>,
     /// For each rule, since when its condition holds.
     pub holding: Vec<Option<Timestamp>>,
-    /// Since when the rules want fewer nodes, and the most that they wanted in that time.
+    /// Since when the rules have asked for fewer nodes, and the highest number that they asked for in that time.
     pub low: Option<(Timestamp, u32)>,
     /// For each rule, the last time of its schedule that was applied.
     pub scheduled: Vec<Option<Timestamp>>,
     /// How many new nodes in a row did not come into service.
     pub failures: u32,
-    /// No node is added before this time, because the last ones failed.
+    /// No node is added before this time, because the last new nodes have failed.
     pub not_before: Elapsed,
     /// Why the last new node did not come into service. `None` if it did.
     pub failure: Option<ScalingFailure>,
     /// All machines are being replaced, some at a time.
     pub renewal: Option<Renewal>,
-    /// How many nodes it has needed recently.
+    /// The history of how many nodes the cluster has needed.
     pub demand: Demand,
     /// The last decisions, oldest first; at most [`Scaling::DECISIONS_MAX`].
     pub decisions: VecDeque<ScalingDecision>,
     /// The number of nodes that a person has set, and until when it holds.
     #[since(crate::level::ROTATION)]
     pub hold: Option<(u32, Timestamp)>,
-    /// The desired number without that hold.
+    /// The number of nodes that the cluster should have if `hold` were not set.
     #[since(crate::level::PLANS)]
     pub size_without_hold: Option<u32>,
-    /// Since when the rules measure what they do now. `None` if only since the policy's last edit.
+    /// Since when the rules have had their current measures. With `None`, the time of the policy's last edit is used.
     #[since(crate::level::PLANS)]
     pub measured_since: Option<Timestamp>,
 }
@@ -79,11 +79,11 @@ pub struct ScalingFailure {
 #[stored(fields = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Renewal {
-    /// Machines of runs before this one are replaced.
+    /// The renewal replaces the machines that were created by runs before this one.
     pub before: RunId,
-    /// If it undoes another renewal: the `before` of that. Older machines stay.
+    /// If this renewal undoes another one, this is the `before` of that renewal. Older machines are kept.
     pub undoes: Option<RunId>,
-    /// How many at once.
+    /// How many machines are replaced at the same time.
     pub batch: u32,
     /// Whether it waits for a person to let it continue.
     pub paused: bool,
@@ -110,7 +110,7 @@ pub struct ScalingDecision {
     pub reason: String,
     /// What each rule measured and wanted at that time. Empty if a person or a schedule has decided.
     pub inputs: Vec<RuleInput>,
-    /// Whether the policy only records what it would do.
+    /// Whether the decision was only recorded and not carried out, because the policy has `dry_run`.
     pub dry_run: bool,
 }
 
@@ -132,16 +132,16 @@ pub struct RuleInput {
 pub enum Want {
     /// The cluster should have this many nodes in total.
     Nodes(u32),
-    /// It has no opinion.
+    /// The rule asks for no particular number.
     Nothing,
     /// It has no data, so the cluster must not shrink.
     NoData,
-    /// It recommends this many, which changes nothing.
+    /// The rule recommends this many nodes, but does not change the cluster's size.
     Advice(u32),
 }
 
 impl Want {
-    /// The number, if it wants one.
+    /// Returns the number of nodes that the rule asks for, if there is one.
     pub fn nodes(self) -> Option<u32> {
         match self {
             Want::Nodes(nodes) => Some(nodes),

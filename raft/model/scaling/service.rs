@@ -1,4 +1,4 @@
-//! What decides which nodes of a cluster get requests.
+//! The settings and states that decide which nodes of a cluster get requests.
 
 use std::time::Duration;
 
@@ -12,11 +12,11 @@ use crate::{Actor, DAY, KIB, Kind, References, Step, Target, Timestamp, Validati
 pub struct Service<'a> {
     /// The steps that send the cluster's members to its balancers after each change.
     pub balancers: &'a [Step],
-    /// The members are registered in these. Only a cluster has them.
+    /// The AWS target groups in which the members are registered. Only a cluster can define them, and a policy can't.
     pub target_groups: &'a [TargetGroup],
-    /// PromQL whose results are the nodes that don't work.
+    /// A PromQL expression that returns the unhealthy nodes.
     pub unhealthy: Option<&'a str>,
-    /// How long a node must be among those results. `None` for the default.
+    /// How long `unhealthy` must return a node before the node counts as unhealthy. With `None`, the default applies.
     pub unhealthy_for: Option<Duration>,
 }
 
@@ -26,7 +26,7 @@ impl Service<'_> {
         self.unhealthy_for.unwrap_or(Duration::from_secs(60))
     }
 
-    /// Adds the errors that a check of steps finds to the field `balancers`.
+    /// Runs `check`, which validates steps, and reports its errors under the field `balancers` instead of `steps`.
     pub fn check_as_balancers(
         groups: &[TargetGroup],
         errors: &mut ValidationErrors,
@@ -99,14 +99,14 @@ pub struct Cordon {
     pub since: Timestamp,
     /// When it ends by itself.
     pub until: Option<Timestamp>,
-    /// What others should know; at most [`Cordon::REASON_BYTES_MAX`].
+    /// The reason, for other users. It has at most [`Cordon::REASON_BYTES_MAX`] bytes.
     pub reason: String,
-    /// Whether it has ended. Then it holds back only the steps of triggers, up to `until`.
+    /// Whether the cordon has ended. An ended cordon still holds back the steps of triggers until the time in `until`.
     pub is_over: bool,
 }
 
 impl Cordon {
-    /// The longest reason.
+    /// The reason of a cordon may have at most this many bytes.
     pub const REASON_BYTES_MAX: usize = 256;
 }
 
@@ -117,7 +117,7 @@ impl Cordon {
 pub enum Sign {
     /// The results reflect a reading of this time.
     Measured(Timestamp),
-    /// The node answers, but the source of its series has not for several readings, all of them after this time.
+    /// The node answers, but the source of its series has not answered for several readings. All these readings were after this time.
     Stopped(Timestamp),
     /// Its series have no current samples.
     Silent,

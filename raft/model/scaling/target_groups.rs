@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{KIB, Machine, Name, Registration, ValidationErrors, level, stored};
 
-/// The most target groups of a cluster.
+/// A cluster may have at most this many target groups.
 const GROUPS_MAX: usize = 16;
 
 /// An entry of a cluster's `balancers` that names a target group.
@@ -15,13 +15,13 @@ const GROUPS_MAX: usize = 16;
 pub struct TargetGroup {
     /// Identifies the target group.
     pub arn: String,
-    /// The profile with the credentials for hosts that rscaler has not launched. `None` for the cluster's own.
+    /// The profile with the credentials for hosts that rscaler has not launched. With `None`, the cluster's own profile is used.
     pub ec2_profile: Option<Name>,
     /// The entry's index in the document, which has steps and target groups in one list.
     pub position: u32,
 }
 
-/// Turns a pointer into a list of steps into one into `balancers`, in which target groups may precede the step.
+/// Converts a JSON pointer into `steps` to a pointer into `balancers`. The index may grow, because `balancers` also lists target groups.
 pub fn pointer_in_balancers(groups: &[TargetGroup], pointer: &str) -> String {
     let index = pointer.strip_prefix("/steps/").and_then(|rest| rest.split('/').next()?.parse::<u32>().ok());
     let Some(index) = index else { return pointer.replacen("/steps", "/balancers", 1) };
@@ -51,20 +51,20 @@ pub(crate) fn check(groups: &[TargetGroup], errors: &mut ValidationErrors) {
 fn is_target_group_arn(text: &str) -> bool {
     let parts: Vec<&str> = text.split(':').collect();
     let ["arn", _, "elasticloadbalancing", _, _, resource] = parts[..] else { return false };
-    // The ARN goes into the IAM policy, in which `*` and `?` are wildcards.
+    // Allow only plain characters, because the ARN is inserted into the IAM policy, where `*` and `?` are wildcards.
     let is_plain =
         text.chars().all(|character| character.is_ascii_alphanumeric() || ":/-_".contains(character));
     is_plain && resource.starts_with("targetgroup/") && text.len() <= Machine::TEXT_BYTES_MAX
 }
 
-/// What rscaler has changed through one EC2 profile to take hosts out of service. Each change is stored before AWS is called, so
-/// that any later leader can undo it.
+/// The changes that rscaler has made at AWS through one EC2 profile to take hosts out of service. Each change is stored before AWS is
+/// called, so that any later leader can undo it.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Withdrawals {
     /// How often this row has changed. A write that is based on an earlier revision is refused.
     pub revision: u64,
-    /// By the id of the instance.
+    /// How each instance was taken out of service, by the id of the instance.
     pub instances: BTreeMap<String, Withdrawal>,
     /// The lowered minimum sizes, by the name of the Auto Scaling group.
     pub minimums: BTreeMap<String, MovedLimit>,
@@ -72,17 +72,17 @@ pub struct Withdrawals {
     pub maximums: BTreeMap<String, MovedLimit>,
     /// The targets that are addresses, by the id of the instance. AWS keeps such a target when its instance ends.
     pub addresses: BTreeMap<String, BTreeSet<(Registration, Option<u16>)>>,
-    /// Why the last round has failed, if it has left a size limit moved.
+    /// Why the last round has failed, if it left a size limit of an Auto Scaling group changed.
     pub limit_failure: Option<String>,
-    /// Empty until all peers can read it.
+    /// Past facts that AWS can't report. This stays empty until all peers support the field.
     #[since(level::GROUP_HISTORY)]
     pub history: GroupHistory,
 }
 
 impl Withdrawals {
-    /// The largest encoded command that stores this row.
+    /// The command that stores this row may have at most this many bytes when it is encoded.
     pub const BYTES_MAX: usize = 512 * KIB;
-    /// The most machines whose registrations that command stores.
+    /// The command that stores this row may also store the registrations of at most this many machines.
     pub const MACHINES_MAX: usize = 50;
 }
 
@@ -90,7 +90,7 @@ impl Withdrawals {
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct GroupHistory {
-    /// By the id of the instance. An entry is deleted with its host.
+    /// What each instance has belonged to, by the id of the instance. An entry is deleted together with its host.
     pub affiliations: BTreeMap<String, Affiliation>,
     /// The instances that an Auto Scaling group had when rscaler deregistered the first of them for its health, by the name of the
     /// group. An entry is deleted when the group has recovered.
@@ -113,7 +113,7 @@ pub struct Affiliation {
 pub struct Withdrawal {
     /// The Auto Scaling group in which rscaler has put it in standby.
     pub standby_in: Option<String>,
-    /// Where it was registered.
+    /// The registrations that the instance had in target groups.
     pub targets: BTreeSet<WithdrawnTarget>,
     /// The desired capacity that the group gets back if the instance ends in standby.
     pub owed_capacity: u32,
@@ -125,9 +125,9 @@ pub struct Withdrawal {
 pub struct WithdrawnTarget {
     /// The target group, and the target's id.
     pub registration: Registration,
-    /// `None` is the target group's own port.
+    /// The port of the target. `None` stands for the target group's own port.
     pub port: Option<u16>,
-    /// As AWS has reported them.
+    /// The attributes of the target, as AWS has reported them.
     pub attributes: TargetAttributes,
 }
 
@@ -141,12 +141,13 @@ pub struct TargetAttributes {
     pub quic_server_id: Option<String>,
 }
 
-/// A size limit of an Auto Scaling group. If the limit is not between these values, somebody else has changed it since.
+/// A size limit of an Auto Scaling group that rscaler has changed. If the current limit is not between these two values, somebody else has
+/// changed it since.
 #[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MovedLimit {
     /// The value to restore.
     pub original: u32,
-    /// The most distant value that rscaler has asked for.
+    /// Of all values that rscaler has asked for, this one is furthest from `original`.
     pub furthest: u32,
 }

@@ -11,7 +11,7 @@ use ring::hmac;
 use super::{Error, Keyring, SecretBytes, random, sha256};
 use crate::Sealed;
 
-/// The longest life of a join token.
+/// A join token is valid for at most this long.
 pub const TOKEN_LIFE_MAX: Duration = Duration::from_secs(3600);
 
 /// A single-use right to join: 32 random bytes. As text, URL-safe base64.

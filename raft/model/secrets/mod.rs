@@ -257,7 +257,7 @@ impl Keyring {
         hmac::verify(&mac_key(key, purpose), message, mac).is_ok()
     }
 
-    /// What the state stores of a new token with this text.
+    /// Returns the hash that the state stores for a new token with this text.
     pub fn token_hash(&self, text: &str) -> TokenHash {
         let (key_id, mac) = self.mac(Purpose::Token, &sha256(&[text.as_bytes()]));
         TokenHash { key_id, mac }

@@ -12,9 +12,9 @@ use wildmatch::WildMatch;
 use super::level::{FIRST, INCIDENTS, ROLLOUTS};
 use super::{Leveled, Name, ValidationErrors, stored};
 
-/// The most name patterns of a selector, and the most conditions on labels.
+/// A selector may have at most this many name patterns, and at most this many conditions on labels.
 const PARTS_MAX: usize = 32;
-/// The longest name pattern, key or value.
+/// A name pattern, a label key or a label value may have at most this many bytes.
 const PART_BYTES_MAX: usize = 255;
 
 /// Conditions on labels, all of which must hold: `app=web,tier!=db,zone=~a|b,owner,!old`.
@@ -111,7 +111,7 @@ impl fmt::Display for LabelSelector {
 /// The nodes that fit all parts that are given.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct NodeSelector {
-    /// `None` looks at all clusters.
+    /// The cluster whose nodes are selected. With `None`, nodes of all clusters are selected.
     pub cluster: Option<Name>,
     /// Names, in which `*` stands for any text and `?` for one character. One of them must match, unless there are none.
     /// Those that begin with `!` leave nodes out instead.
@@ -151,10 +151,10 @@ impl NodeSelector {
         move |name| (included.is_empty() || matches_any(&included, name)) && !matches_any(&excluded, name)
     }
 
-    /// Adds what is wrong with the selector at `pointer`.
+    /// Validates the selector at `pointer`.
     pub fn check(&self, pointer: &str, errors: &mut ValidationErrors) {
         let NodeSelector { cluster, names, labels } = self;
-        // A variable that is empty by mistake must not choose the whole fleet.
+        // Refuse an empty selector, so that a variable that is empty by mistake does not select the whole fleet.
         let is_empty = cluster.is_none() && names.is_empty() && labels.0.is_empty();
         errors.require(
             !is_empty,

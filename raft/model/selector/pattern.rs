@@ -1,7 +1,7 @@
 //! The conditions `key=~pattern` and `key!~pattern`, as in PromQL.
 //!
-//! Programs match on [`LabelCondition`], so it can't get further variants. A pattern is its value after [`MARK`], with which no
-//! other value can begin.
+//! [`LabelCondition`] can't get new variants, because other programs match on it. So a pattern is stored as a value that begins with
+//! [`MARK`], and no other value can begin with that mark.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -11,7 +11,8 @@ use regex::Regex;
 use super::{LabelCondition, LabelSelector};
 
 const MARK: &str = "=~";
-/// How many compiled patterns a thread keeps. A route is tried on thousands of alerts in a row.
+/// A thread caches at most this many compiled patterns. The cache is needed because a route is matched against thousands of alerts in a
+/// row.
 const COMPILED_MAX: usize = 256;
 
 thread_local! {
@@ -19,7 +20,8 @@ thread_local! {
 }
 
 impl LabelSelector {
-    /// The same with each `key=~text` as the exact text `~text`, which is what it meant before there were patterns.
+    /// Returns the selector with each `key=~text` changed to a comparison with the exact text `~text`. That was its meaning before
+    /// patterns were added.
     #[must_use]
     pub fn without_patterns(mut self) -> LabelSelector {
         for (_, condition) in &mut self.0 {
@@ -32,7 +34,8 @@ impl LabelSelector {
         self
     }
 
-    /// The first key that is compared with an exact text that begins with `~`, and that text. A pattern may have been meant.
+    /// Returns the first key and value for which the selector compares with an exact text that begins with `~`. The user may have meant a
+    /// pattern.
     pub fn seeming_pattern(&self) -> Option<(&str, &str)> {
         self.0.iter().find_map(|(key, condition)| match condition {
             LabelCondition::Is(value) if value.starts_with('~') => Some((key.as_str(), value.as_str())),
@@ -51,7 +54,8 @@ impl LabelCondition {
     }
 }
 
-/// Whether the whole value matches. Earlier releases read `home=~ops` as the value `~ops`, which still counts.
+/// Returns whether the pattern matches the whole value. `home=~ops` also matches the value `~ops`, because earlier releases read it that
+/// way.
 pub(super) fn matches(pattern: &str, value: &str) -> bool {
     COMPILED.with_borrow_mut(|compiled| {
         if !compiled.contains_key(pattern) {
@@ -65,7 +69,7 @@ pub(super) fn matches(pattern: &str, value: &str) -> bool {
     })
 }
 
-/// The conditions of a selector. A pattern in quotes may have commas.
+/// Splits a selector into its conditions. Commas inside a quoted pattern do not split it.
 pub(super) fn parts(text: &str) -> impl Iterator<Item = &str> {
     let mut is_quoted = false;
     let mut before = ' ';
@@ -76,7 +80,7 @@ pub(super) fn parts(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// `None` if the condition has no pattern.
+/// Parses a condition with a pattern. Returns `None` if the condition has no pattern.
 pub(super) fn parse(part: &str) -> Option<Result<(String, LabelCondition), String>> {
     let (key, rest) = part.split_at(part.find(['=', '!'])?);
     let key = key.trim();
@@ -87,7 +91,7 @@ pub(super) fn parse(part: &str) -> Option<Result<(String, LabelCondition), Strin
     let quoted = pattern.strip_prefix('"').and_then(|unquoted| unquoted.strip_suffix('"'));
     let pattern = quoted.unwrap_or(pattern);
     if let Err(why) = rscaler_labels::anchored(pattern) {
-        // Earlier releases took this as an exact text, so it stays one.
+        // An invalid pattern without quotes is read as an exact text, as earlier releases did.
         if quoted.is_none() && rest.starts_with('=') {
             return None;
         }

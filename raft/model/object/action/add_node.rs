@@ -30,12 +30,12 @@ impl ActionContent for AddNodeAction {
     }
 
     fn is_harmless_twice(&self) -> bool {
-        // The next attempt continues with the node that the last one has added.
+        // Running it twice is safe, because the next attempt continues with the node that the previous one added.
         true
     }
 
     fn timeout_default(&self) -> Duration {
-        // A new machine has to start.
+        // The timeout is long, because a new machine needs time to boot.
         Duration::from_secs(300)
     }
 

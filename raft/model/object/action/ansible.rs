@@ -27,9 +27,9 @@ pub struct AnsibleAction {
     /// Further variables with their types, as a JSON object.
     #[since(level::JOBS, old_form)]
     pub extra_vars: Option<String>,
-    /// Only tasks with one of these tags. Empty for all.
+    /// Only tasks with one of these tags run. If the list is empty, all tasks run.
     pub tags: Vec<String>,
-    /// No tasks with one of these tags.
+    /// Tasks with one of these tags are skipped.
     pub skip_tags: Vec<String>,
     /// Whether it only shows what would change.
     pub check: bool,
@@ -37,7 +37,7 @@ pub struct AnsibleAction {
     pub diff: bool,
     /// The password of encrypted files and variables.
     pub vault_password: Option<Value>,
-    /// Whether the playbook can open TCP connections from the peer. It always reaches nodes, through its gateway.
+    /// Whether the playbook may open TCP connections from the peer. Even without this, it can reach the nodes through its gateway.
     pub network: bool,
 }
 
@@ -55,7 +55,7 @@ impl ActionContent for AnsibleAction {
     }
 
     fn timeout_default(&self) -> Duration {
-        // The packages may have to be installed, and Ansible alone takes seconds for each task.
+        // The timeout is long, because packages may have to be installed, and Ansible itself takes seconds for each task.
         Duration::from_secs(300)
     }
 

@@ -26,26 +26,26 @@ pub struct CommandAction {
 }
 
 impl CommandAction {
-    /// Runs a script as it is.
+    /// Creates an action that runs the script without arguments or other settings.
     pub fn of(script: Value) -> CommandAction {
         CommandAction { script, args: Vec::new(), env: BTreeMap::new(), stdin: None, sudo: false }
     }
 }
 
-/// What a step says about the script of its action.
+/// The options that a step sets for the script of its action.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct ScriptOptions {
     /// Whether the step holds the script itself. A shell script then stops at the first failing command or unset variable.
     pub is_inline: bool,
-    /// With `sudo`: the user that it runs as, in place of root.
+    /// If the action has `sudo`, the script runs as this user instead of root.
     pub user: Option<String>,
-    /// Whether what it prints is sealed for later steps, and never shown.
+    /// Whether the script's output is sealed for later steps, and never shown.
     pub has_secret_result: bool,
 }
 
 impl ScriptOptions {
-    /// The name of the task's file that has a secret result until the run ends.
+    /// A secret result is stored in a task file of this name until the run ends.
     pub const SECRET_RESULT: &str = "sealed-result";
 
     pub(super) fn check(&self, errors: &mut ValidationErrors) {

@@ -23,7 +23,7 @@ pub struct DeployNodeAction {
     pub labels: BTreeMap<String, String>,
     /// The actions that set it up, in order.
     pub steps: Vec<MachineStep>,
-    /// Which part of the work this step of a run does. Always the first in a stored action.
+    /// The part of the deployment that this step of a run performs. A stored action always has the first part.
     pub part: DeployPart,
 }
 
@@ -35,7 +35,7 @@ pub enum DeployPart {
     Launch,
     /// Registers the node with its load balancers and waits until they find it healthy.
     EnterService,
-    /// As `Launch`, but the machine is only made to test its profile, and is deleted at once.
+    /// Launches the machine like `Launch`, but only to test its profile. The machine is then deleted at once.
     #[since(crate::level::SCALING)]
     Check,
 }
@@ -54,12 +54,12 @@ impl ActionContent for DeployNodeAction {
     }
 
     fn is_harmless_twice(&self) -> bool {
-        // The next attempt continues with the machine that the last one has ordered.
+        // Running it twice is safe, because the next attempt continues with the machine that the previous one ordered.
         true
     }
 
     fn timeout_default(&self) -> Duration {
-        // A new machine has to start, and load balancers look at it several times.
+        // The timeout is long, because a new machine has to boot and then pass several checks by its load balancers.
         Duration::from_secs(900)
     }
 

@@ -11,7 +11,7 @@ use crate::{References, Summary, ValidationErrors, Value, stored};
 pub struct EmailAction {
     /// The name or address of the server.
     pub host: String,
-    /// `None` for the usual one of `security`.
+    /// The port of the server. With `None`, the standard port for `security` is used.
     pub port: Option<u16>,
     /// How the connection is encrypted.
     pub security: SmtpSecurity,
@@ -19,7 +19,7 @@ pub struct EmailAction {
     pub ca: Option<Value>,
     /// The user to log in as.
     pub username: Option<String>,
-    /// Its password.
+    /// The password of `username`.
     pub password: Option<Value>,
     /// The sender.
     pub from: String,
@@ -35,11 +35,11 @@ pub struct EmailAction {
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum SmtpSecurity {
-    /// After a greeting in plain text. Nothing is sent to a server that does not offer it.
+    /// The connection starts in plain text and switches to TLS. Nothing is sent to a server that does not offer STARTTLS.
     Starttls,
-    /// From the first byte.
+    /// The connection uses TLS from the first byte.
     Tls,
-    /// Not at all.
+    /// The connection is not encrypted.
     None,
 }
 

@@ -20,7 +20,7 @@ pub struct FabricAction {
     pub tasks: Vec<String>,
     /// File objects that are put next to the script, which can import or upload them.
     pub files: Vec<Name>,
-    /// Whether the script can open TCP connections from the peer. It always reaches nodes, through its gateway.
+    /// Whether the script may open TCP connections from the peer. Even without this, it can reach the nodes through its gateway.
     pub network: bool,
     /// Chooses between one `fab` process for all nodes and one for each node. It is `None` if the action's document does not set it.
     #[since(level::JOBS, old_form)]
@@ -31,9 +31,9 @@ pub struct FabricAction {
 #[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Fab {
-    /// One for all nodes, in a single task.
+    /// One process serves all nodes, in a single task.
     One,
-    /// One for each node, in that node's task.
+    /// Each node has its own process, in its own task.
     Each,
 }
 

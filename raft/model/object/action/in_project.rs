@@ -17,12 +17,12 @@ pub struct ProjectAction {
     pub project: Name,
     /// The script: a file, or a directory if the tool accepts one.
     pub path: String,
-    /// Where the tool starts. Empty for the root.
+    /// The working directory of the tool. If it is empty, the tool starts in the project's root.
     pub directory: String,
     /// For Ansible: the inventories, as with `-i`.
     pub inventory: Vec<String>,
-    /// The file with the Python packages that the script needs. Empty for none. `None` is the `requirements.txt` in `directory` or
-    /// else in the root, if there is one.
+    /// The file that lists the Python packages which the script needs. An empty string means that it needs none. With `None`, the
+    /// `requirements.txt` in `directory` or else in the root is used, if there is one.
     pub requirements: Option<String>,
     /// The tool and its other settings. The script field in these settings is empty, because `path` names the script.
     pub tool: Tool,
@@ -46,7 +46,7 @@ impl Tool {
         }
     }
 
-    /// The field that has the script if there is no project.
+    /// Returns the name and the value of the field that holds the script when the tool is used without a project.
     fn script(&self) -> (&'static str, &Value) {
         match self {
             Tool::Fabric(fabric) => ("/fabfile", &fabric.fabfile),
@@ -78,7 +78,7 @@ impl ActionContent for ProjectAction {
     }
 
     fn timeout_default(&self) -> Duration {
-        // The project may have to be fetched, and its requirements to be installed.
+        // The timeout is long, because the project may have to be fetched and its requirements installed.
         Duration::from_secs(300)
     }
 

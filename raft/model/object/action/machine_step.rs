@@ -13,16 +13,16 @@ const STEPS_MAX: usize = 16;
 pub struct MachineStep {
     /// The name of a stored action.
     pub action: Name,
-    /// Where it runs. `None` for the node that comes or leaves.
+    /// Where the step runs. With `None`, it runs on the node that is being deployed or removed.
     #[since(SCALING, old_form)]
     pub target: Option<Target>,
-    /// They replace the values of the outer step.
+    /// Values for the action's parameters. They override the values of the outer step.
     #[since(SCALING, old_form)]
     pub with: Arguments,
 }
 
 impl From<Name> for MachineStep {
-    /// The action on the node that comes or leaves.
+    /// Creates a step that runs the action on the node that is being deployed or removed.
     fn from(action: Name) -> MachineStep {
         MachineStep { action, target: None, with: Arguments::new() }
     }

@@ -54,10 +54,10 @@ use super::{KindInfo, ObjectContent};
 use crate::{DAY, Kind, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
 use crate::{level, old_forms, stored};
 
-/// The largest encoded action. Larger scripts and input belong in a file, which the action can name.
+/// An encoded action may have at most this many bytes. Larger scripts and input belong in a file, which the action can refer to.
 pub const ACTION_BYTES_MAX: usize = MIB;
 const VARIABLE_BYTES_MAX: usize = 128;
-/// Variables that decide what a script runs. What a host printed must not replace them.
+/// These variables affect which programs a script runs, so the output of a host must not replace them.
 const SHELL_VARIABLES: [&str; 6] = ["PATH", "IFS", "ENV", "BASH_ENV", "HOME", "SHELL"];
 
 /// An action. It has a name if it is stored as an object, and none if it was given with a request.
@@ -77,8 +77,7 @@ pub struct Action {
     pub on_executor_loss: OnExecutorLoss,
     /// How many nodes run the action at the same time.
     pub spread: Spread,
-    /// The environment variable in which commands of later steps get what it printed; see
-    /// `rscaler_state::State::results_for`.
+    /// Commands of later steps get this action's output in the environment variable of this name; see `rscaler_state::State::results_for`.
     pub result: Option<String>,
     /// Labels that a peer must have to run it, in addition to those that the node asks for.
     pub peer_labels: BTreeSet<String>,
@@ -108,7 +107,8 @@ impl Action {
         }
     }
 
-    /// Its own parameters, and those for which its inner steps have no values. `find` looks these up.
+    /// Returns the action's own parameters, and those of its inner steps' actions for which the steps give no value. `find` looks up an
+    /// action by its name.
     pub fn all_parameters<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Vec<&'a Parameter> {
         let open = self.kind.content().inner_steps().iter().flat_map(|step| {
             let asked = find(&step.action).into_iter().flat_map(|action| &action.parameters);
@@ -117,7 +117,7 @@ impl Action {
         self.parameters.iter().chain(open).collect()
     }
 
-    /// What a peer needs to run it.
+    /// Returns the requirements that a peer must meet to run the action.
     pub fn needs(&self) -> BTreeSet<Need> {
         let labels = self.peer_labels.iter().cloned().map(Need::Label);
         self.kind.content().needs().into_iter().chain(labels).collect()
@@ -173,7 +173,7 @@ impl ObjectContent for Action {
 pub enum ActionKind {
     /// Runs a script on a node.
     Command(CommandAction),
-    /// Waits, on no node.
+    /// Waits for a fixed time, and needs no node.
     Pause(PauseAction),
     /// Invokes an operation of an MBean of a JVM.
     JmxInvoke(JmxInvokeAction),
@@ -213,7 +213,7 @@ pub enum ActionKind {
     Reboot(RebootAction),
 }
 
-/// What a kind of action has to define. Other code uses this trait, so that it does not depend on the kinds.
+/// The behavior that each kind of action must define. Other code uses this trait, so that it does not depend on the individual kinds.
 pub trait ActionContent {
     /// The type's name in documents.
     fn type_name(&self) -> &'static str;
@@ -223,7 +223,7 @@ pub trait ActionContent {
         true
     }
 
-    /// Whether it can work for a node that does not exist yet.
+    /// Whether the action accepts the name of a node that does not exist.
     fn makes_node(&self) -> bool {
         false
     }
@@ -233,8 +233,8 @@ pub trait ActionContent {
         false
     }
 
-    /// Whether a person does the work over a connection to one peer. Such a task does not wait in the queue, and takes no place
-    /// of other tasks at its peer and node.
+    /// Whether a person does the work interactively, over a connection to one peer. Such a task is not queued, and does not count toward
+    /// the task limits of its peer and node.
     fn is_interactive(&self) -> bool {
         false
     }
@@ -244,7 +244,7 @@ pub trait ActionContent {
         &[]
     }
 
-    /// What a peer needs to run it.
+    /// Returns the requirements that a peer must meet to run the action.
     fn needs(&self) -> BTreeSet<Need> {
         BTreeSet::new()
     }
@@ -307,7 +307,7 @@ impl ActionKind {
         matches!(self, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_))
     }
 
-    /// The Fabric script that it runs, of a project or not.
+    /// Returns the action's Fabric settings, whether or not the script is part of a project.
     pub fn fabric(&self) -> Option<&FabricAction> {
         match self {
             ActionKind::Fabric(script) => Some(script),
@@ -316,7 +316,7 @@ impl ActionKind {
         }
     }
 
-    /// Like [`ActionKind::fabric`].
+    /// Returns the same settings as [`ActionKind::fabric`], as a mutable reference.
     pub fn fabric_mut(&mut self) -> Option<&mut FabricAction> {
         match self {
             ActionKind::Fabric(script) => Some(script),
@@ -331,7 +331,7 @@ impl ActionKind {
         }
     }
 
-    /// The playbook that it runs, of a project or not.
+    /// Returns the action's Ansible settings, whether or not the playbook is part of a project.
     pub fn playbook(&self) -> Option<&AnsibleAction> {
         match self {
             ActionKind::Ansible(playbook) => Some(playbook),
@@ -340,7 +340,7 @@ impl ActionKind {
         }
     }
 
-    /// Like [`ActionKind::playbook`].
+    /// Returns the same settings as [`ActionKind::playbook`], as a mutable reference.
     pub fn playbook_mut(&mut self) -> Option<&mut AnsibleAction> {
         match self {
             ActionKind::Ansible(playbook) => Some(playbook),
@@ -375,7 +375,7 @@ impl ActionKind {
         self.content().type_name()
     }
 
-    /// The definition of its kind.
+    /// Returns the action's settings as a trait object, for code that does not depend on the kind.
     pub fn content(&self) -> &dyn ActionContent {
         match self {
             ActionKind::Command(command) => command,
@@ -424,7 +424,7 @@ fn is_variable(name: &str) -> bool {
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Retry {
-    /// The most attempts, including the first: 1 to 100.
+    /// The maximum number of attempts, including the first: 1 to 100.
     pub attempts: u32,
     /// Pause before the second attempt. It doubles with each further attempt, up to an hour.
     pub backoff: Duration,

@@ -1,4 +1,4 @@
-//! The services that webhooks know, each with one row of properties. Code reads the row, and not the preset's name.
+//! The services that webhooks have presets for. Each has one row of properties, and code decides by that row instead of the preset's name.
 //!
 //! `apply` reads these rows, so a change to a released row needs a feature level.
 
@@ -40,7 +40,7 @@ pub struct PresetProperties {
     pub token: TokenUse,
     /// Whether the action has to name a `chat`.
     pub needs_chat: bool,
-    /// The service refuses or drops a larger message.
+    /// The size limit of a message, in bytes. The service refuses or drops a larger one.
     pub bytes_max: usize,
     /// The HTTP statuses after which the same request would be refused again.
     pub refusals: &'static [u16],
@@ -48,20 +48,21 @@ pub struct PresetProperties {
     pub meanings: &'static [(u16, &'static str)],
     /// The service's priorities for the severities info, warning, error and critical. Empty if it has none.
     pub priorities: &'static [&'static str],
-    /// If a repeated request does not raise an open alert's priority: the path of the request that does, with `{key}` for its key.
+    /// Some services do not raise the priority of an open alert when the request is repeated. For them, this is the path of the request
+    /// that raises it. `{key}` stands for the alert's key.
     pub priority_path: Option<&'static str>,
 }
 
 /// Who reads a receiver's messages. This decides which messages it gets.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MessageReader {
-    /// People need only the present state.
+    /// People read the messages, and need only the current state.
     People,
     /// A pager keeps one alert for each key, which people acknowledge there.
     Pager,
     /// A program may act on each firing and recovery, so it gets them all, in order.
     Program,
-    /// A program that forgets an alert unless it is sent again and again.
+    /// An Alertmanager reads the messages. It forgets an alert unless the alert is resent regularly.
     Alertmanager,
 }
 
@@ -77,24 +78,25 @@ impl MessageReader {
 pub enum UrlForm {
     /// Any address.
     Any,
-    /// A secret, because anybody who knows the address can post there.
+    /// The URL must be a secret, because anybody who knows it can post messages.
     Secret,
-    /// An address whose last segment is a topic. The request goes to the rest, and names the topic in its body.
+    /// The last segment of the URL is a topic. The request is sent to the URL without that segment, and names the topic in its body.
     Topic,
-    /// It is optional, and this is the default. The action then needs a `token`.
+    /// The URL is optional, and this is its default. If the default is used, the action needs a `token`.
     Public(&'static str),
 }
 
 /// Where the `token` of a webhook goes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TokenUse {
-    /// Into the header `Authorization`, after this scheme.
+    /// The token is sent in the `Authorization` header, after this scheme.
     Header(&'static str),
-    /// Into the path or the body that the preset builds.
+    /// The token is sent in the path or the body that the preset builds.
     InRequest,
 }
 
-/// 401, 403 and 404 are retried, because a proxy answers so while its server is replaced.
+/// The properties of a webhook without a preset. The statuses 401, 403 and 404 are retried, because a proxy returns them while its server
+/// is being replaced.
 const PLAIN: PresetProperties = PresetProperties {
     reader: MessageReader::Program,
     url: UrlForm::Any,
@@ -111,7 +113,7 @@ const CHAT: PresetProperties =
     PresetProperties { reader: MessageReader::People, url: UrlForm::Secret, ..PLAIN };
 
 impl PresetProperties {
-    /// The row of a preset, or that of a plain webhook.
+    /// Returns the properties of a preset, or those of a plain webhook for `None`.
     pub fn of(preset: Option<Preset>) -> &'static PresetProperties {
         let Some(preset) = preset else { return &PLAIN };
         match preset {
@@ -124,7 +126,8 @@ impl PresetProperties {
                 ..CHAT
             },
             Preset::Mattermost => &PresetProperties { bytes_max: 15_000, ..CHAT },
-            // A workflow takes a larger card, and then fails to post it: it adds to the card, and 28 KiB is its limit.
+            // The limit is well below the 28 KiB of Teams, because a workflow adds its own content to the card. It accepts a larger card,
+            // but then fails to post it.
             Preset::Teams => &PresetProperties { bytes_max: 18_000, ..CHAT },
             Preset::Pagerduty => &PresetProperties {
                 reader: MessageReader::Pager,

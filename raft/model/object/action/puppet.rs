@@ -40,7 +40,7 @@ impl ActionContent for PuppetAction {
     }
 
     fn timeout_default(&self) -> Duration {
-        // Puppet itself takes some seconds, and it may have to be installed.
+        // The timeout is long, because Puppet itself takes some seconds, and may have to be installed first.
         Duration::from_secs(300)
     }
 

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{Action, ActionContent, ActionKind};
 use crate::{Summary, ValidationErrors, Value, stored};
 
-/// Reboots a node, and waits until it has a new boot id and takes a login. Only a step can hold this action.
+/// Reboots a node, and waits until it has a new boot id and accepts a login. This action can only be defined inline in a step.
 #[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RebootAction {
@@ -36,7 +36,7 @@ impl ActionContent for RebootAction {
 }
 
 impl Action {
-    /// Whether its script reboots its node, as far as the text shows.
+    /// Returns whether the inline text of the action's script or arguments contains a command that reboots the node.
     pub fn has_rebooting_script(&self) -> bool {
         let ActionKind::Command(command) = &self.kind else { return false };
         let texts = std::iter::once(&command.script).chain(&command.args);

@@ -16,13 +16,13 @@ pub struct RemoveNodeAction {
     pub choose: Choose,
     /// The actions that run on the node before it is deleted, in order.
     pub steps: Vec<MachineStep>,
-    /// Which part of the work this step of a run does. Always the first in a stored action.
+    /// The part of the removal that this step of a run performs. A stored action always has the first part.
     pub part: RemovePart,
-    /// Where the machine comes from. Only known in a run.
+    /// The provider of the machine. It is only set in a run.
     pub source: Option<MachineSource>,
 }
 
-/// Which node of a cluster is removed first. Nodes with the label `protected: "true"` never are.
+/// Decides which node of a cluster is removed first. Nodes with the label `protected: "true"` are never chosen.
 #[stored(variants = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Choose {
@@ -61,7 +61,7 @@ impl ActionContent for RemoveNodeAction {
     }
 
     fn makes_node(&self) -> bool {
-        // If the machine never started, there is no node.
+        // The node may be missing, because a machine that never started has none.
         true
     }
 
@@ -70,7 +70,7 @@ impl ActionContent for RemoveNodeAction {
     }
 
     fn timeout_default(&self) -> Duration {
-        // Load balancers wait up to some minutes until connections have ended.
+        // The timeout is long, because load balancers may wait several minutes for connections to end.
         Duration::from_secs(900)
     }
 

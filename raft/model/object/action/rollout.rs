@@ -8,14 +8,15 @@ impl Spread {
         self.canary > 0 || self.batch > 0 || self.health.is_some()
     }
 
-    /// Whether it goes on after some failures, but not after all.
+    /// Returns whether the step continues after some failures, but stops if there are too many.
     pub fn tolerates_failures(&self) -> bool {
         (1..100).contains(&self.max_failures_percent)
     }
 }
 
 impl Action {
-    /// Whether one `fab` runs for all nodes of a step, as in a checkout. Several nodes then have a single task.
+    /// Returns whether one `fab` process serves all nodes of a step, as when a person runs `fab` in a checkout. These nodes then share a
+    /// single task.
     pub fn is_one_fab(&self) -> bool {
         if !self.kind.is_fabric() {
             return false;
@@ -82,7 +83,7 @@ impl Action {
         serial.into_iter().chain(idle).collect()
     }
 
-    /// Why it can't run without a target. `None` if its script may choose the hosts.
+    /// Returns why the action can't run without a target, or `None` if its script may choose the hosts.
     pub fn why_needs_target(&self) -> Option<String> {
         if !self.kind.is_fabric() && !self.kind.is_playbook() {
             return Some("only Fabric scripts and playbooks can choose their own hosts".to_string());
@@ -92,14 +93,14 @@ impl Action {
         Some(format!("for `{field}`, the hosts must be known before the script begins"))
     }
 
-    /// The first field that asks for a decision between one node and the next.
+    /// Returns the first field that is set and requires rscaler to decide, after one node, whether to continue with the next.
     fn field_between_nodes(&self, has_batch: bool) -> Option<&'static str> {
         let spread = &self.spread;
         let fields = [
             ("canary", spread.canary > 0),
             ("batch", has_batch),
             ("health", spread.health.is_some()),
-            // One `fab` stops at the first failure anyway.
+            // A limit of 0 counts only for a playbook, because a single `fab` process stops at the first failure anyway.
             (
                 "max_failures",
                 spread.tolerates_failures() || spread.max_failures_percent == 0 && self.kind.is_playbook(),

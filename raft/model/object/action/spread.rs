@@ -1,4 +1,4 @@
-//! How a step goes from node to node.
+//! Defines in which order and how fast a step runs on its nodes.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::{ValidationErrors, Value, stored};
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Spread {
-    /// The most tasks of the step that run at once; 0 for no limit other than those of peers and nodes.
+    /// At most this many tasks of the step run at once. With 0, only the limits of peers and nodes apply.
     pub parallelism: u32,
     /// The size of a batch. With 0, all tasks after the canaries are one batch.
     pub batch: u32,
@@ -33,9 +33,9 @@ pub struct Spread {
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Order {
-    /// The label by which they are sorted before their names count. Nodes without it come last.
+    /// Nodes are sorted by this label first, and then by name. Nodes without the label come last.
     pub label: Option<String>,
-    /// Whether the greatest comes first.
+    /// Whether the order is descending.
     pub is_reversed: bool,
 }
 
@@ -63,8 +63,8 @@ impl Spread {
         }
     }
 
-    /// Whether a step of `total` tasks gives up, after it has `released` some of them. `unbegun` are the failed ones that
-    /// were cancelled before they began.
+    /// Returns whether a step must stop because of its failures. The step has `total` tasks, of which `released` were allowed to start.
+    /// `unbegun` counts the `failed` tasks that were cancelled before they began.
     pub fn gives_up(&self, failed: u32, unbegun: u32, released: u32, total: u32) -> bool {
         // With a health check and no limit on failures, a failed host still stops the step. Otherwise the check would have no
         // effect.

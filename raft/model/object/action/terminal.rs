@@ -15,7 +15,7 @@ pub struct TerminalAction {
 }
 
 impl TerminalAction {
-    /// The action of a run that has this as its only step.
+    /// Wraps the terminal in an action, for a run that has no other step.
     pub fn into_action(self) -> Action {
         Action {
             timeout: DAY,

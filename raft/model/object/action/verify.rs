@@ -9,18 +9,18 @@ use crate::{KIB, Summary, ValidationErrors, level, stored};
 const DEFAULT_TIMEOUT_MARGIN: Duration = Duration::from_secs(300);
 const HOLD_MAX: Duration = Duration::from_secs(12 * 3600);
 
-/// Waits until a condition has held for the series of a node. Only a step can hold this action.
+/// Waits until a condition has held for the series of a node. This action can only be defined inline in a step.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct VerifyAction {
-    /// PromQL.
+    /// The condition, in PromQL.
     pub expression: String,
     /// For how long it must hold without a break.
     pub hold: Duration,
-    /// Whether it sees only samples from after its start, and fails at the first failing reading.
+    /// If set, only samples from after the step's start count, and the step fails at the first reading that violates the condition.
     #[since(level::PLANS)]
     pub is_strict: bool,
-    /// A condition in PromQL that shows enough requests. The step waits for it.
+    /// A PromQL condition that shows that there were enough requests. The step passes only once this holds, too.
     #[since(level::PLANS)]
     pub requests: Option<String>,
     /// Whether a condition names a [measure](crate::measures::in_condition). Earlier peers could not evaluate it.
@@ -32,7 +32,7 @@ pub struct VerifyAction {
 }
 
 impl VerifyAction {
-    /// Its condition, and then that of `requests`.
+    /// Returns `expression`, and then `requests` if it is set.
     pub fn expressions(&self) -> impl Iterator<Item = &String> {
         std::iter::once(&self.expression).chain(&self.requests)
     }

@@ -13,11 +13,11 @@ use crate::{References, Summary, ValidationErrors, Value, stored};
 pub struct WebhookAction {
     /// The service whose format it uses.
     pub preset: Option<Preset>,
-    /// `None` for the public address of the preset's service.
+    /// The URL to post to. With `None`, the public URL of the preset's service is used.
     pub url: Option<Value>,
-    /// The key of the preset's service. Without a preset, a bearer token.
+    /// The key for the preset's service. Without a preset, it is sent as a bearer token.
     pub token: Option<Value>,
-    /// The chat of Telegram.
+    /// The Telegram chat that receives the messages.
     pub chat: Option<String>,
     /// A template that replaces the usual body.
     pub body: Option<String>,

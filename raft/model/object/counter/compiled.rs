@@ -1,4 +1,4 @@
-//! What is compiled from the fields of a stored value.
+//! A cache for values, such as regular expressions, that are compiled from the fields of a stored value.
 
 use std::sync::OnceLock;
 

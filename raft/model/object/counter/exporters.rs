@@ -17,12 +17,11 @@ pub struct LinuxCounter {
 }
 
 impl LinuxCounter {
-    /// Its further settings.
     pub fn options(&self) -> &LinuxOptions {
         &self.filter.linux
     }
 
-    /// The same counter with these further settings.
+    /// Returns the counter with its options replaced by `options`.
     #[must_use]
     pub fn with_options(mut self, options: LinuxOptions) -> LinuxCounter {
         *self.filter.linux = options;
@@ -48,11 +47,12 @@ pub struct RemoteWriteCounter {
 #[stored(fields = 9)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ScrapeCounter {
-    /// [`ScrapeCounter::HOST`] in it stands for the hostname of each node.
+    /// The URL to read. [`ScrapeCounter::HOST`] in it is replaced by the hostname of each node.
     pub url: String,
     /// From where the connection is made.
     pub via: Via,
-    /// Whether only the status, the time and the certificate count, and not the body.
+    /// Whether the counter only probes the URL: it records the status, the response time and the certificate, and reads no metrics from
+    /// the body.
     pub probe: bool,
     /// Which of the metrics are stored.
     pub filter: MetricFilter,
@@ -72,29 +72,28 @@ pub struct ScrapeCounter {
 #[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Via {
-    /// From a peer.
+    /// A peer connects to the URL directly.
     Peer,
-    /// From the node, through its SSH connection.
+    /// The connection is made from the node, through its SSH connection.
     Ssh,
 }
 
 impl ScrapeCounter {
-    /// What stands for a node's hostname in the URL.
+    /// This placeholder in the URL is replaced by a node's hostname.
     pub const HOST: &str = "{host}";
 
-    /// Its further settings.
     pub fn options(&self) -> &ScrapeOptions {
         &self.filter.scrape
     }
 
-    /// The same counter with these further settings.
+    /// Returns the counter with its options replaced by `options`.
     #[must_use]
     pub fn with_options(mut self, options: ScrapeOptions) -> ScrapeCounter {
         *self.filter.scrape = options;
         self
     }
 
-    /// Whether each node gives another answer.
+    /// Returns whether the request differs for each node, because it goes through SSH or the URL contains the node's hostname.
     pub fn depends_on_node(&self) -> bool {
         self.via == Via::Ssh || self.url.contains(ScrapeCounter::HOST)
     }
@@ -127,7 +126,7 @@ impl ScrapeCounter {
         self.filter.relabelling().check_spares(errors, &["node", "cluster"]);
     }
 
-    /// Returns whether the address is right.
+    /// Validates a counter that probes a TCP port, and returns whether `address` is valid.
     fn check_tcp(&self, address: &str, errors: &mut ValidationErrors) -> bool {
         let (host, port) = address.rsplit_once(':').unwrap_or_default();
         let is_host =

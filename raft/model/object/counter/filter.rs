@@ -13,9 +13,10 @@ use crate::{ValidationErrors, stored};
 const PATTERNS_MAX: usize = 256;
 const BYTES_MAX: usize = 16 << 10;
 
-/// Regular expressions, each of which must match a whole name.
+/// Selects metrics by regular expressions, each of which must match a whole name.
 ///
-/// It also carries the later settings of its counter: released structs with only public fields can't get more.
+/// It also holds the settings that were added to its counter later, because a released struct with only public fields can't get new
+/// fields.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct MetricFilter {
@@ -37,13 +38,13 @@ impl MetricFilter {
         MetricFilter { keep, drop, ..MetricFilter::default() }
     }
 
-    /// The same filter, with these rules for the series that it accepts.
+    /// Returns the filter with these relabelling rules, which apply to the series that it accepts.
     #[must_use]
     pub fn with_relabelling(self, relabelling: Relabelling) -> MetricFilter {
         MetricFilter { relabelling, ..self }
     }
 
-    /// The rules for the series that it accepts.
+    /// Returns the relabelling rules, which apply to the series that the filter accepts.
     pub fn relabelling(&self) -> &Relabelling {
         &self.relabelling
     }
@@ -60,8 +61,8 @@ impl MetricFilter {
             && !drop.as_ref().is_some_and(|drop| drop.is_match(metric))
     }
 
-    /// The field `/keep` or `/drop` with why its patterns can't be compiled. That may differ between versions of the library,
-    /// so it is checked before a counter is proposed, and not when it is applied.
+    /// Returns the compile errors of the patterns, each with its field (`/keep` or `/drop`). The errors may differ between versions of the
+    /// regex library, so they are checked before a counter is proposed, and not when it is applied.
     pub fn mistakes(&self) -> Vec<(&'static str, String)> {
         let both =
             [("/keep", &self.keep), ("/drop", &self.drop)].into_iter().filter(|(_, patterns)| fits(patterns));
@@ -100,7 +101,7 @@ pub(super) fn fits(patterns: &[String]) -> bool {
     patterns.len() <= PATTERNS_MAX && patterns.iter().map(String::len).sum::<usize>() <= BYTES_MAX
 }
 
-/// Whether it looks like `node_*`, which as a regular expression matches no metric.
+/// Returns whether the pattern looks like a shell wildcard such as `node_*`. As a regular expression, that matches no metric.
 fn is_wildcard(pattern: &str) -> bool {
     pattern.contains('*') && pattern.chars().all(|c| c.is_ascii_alphanumeric() || "_:*".contains(c))
 }

@@ -11,23 +11,23 @@ const RULES_MAX: usize = 500;
 const PATTERNS_MAX: usize = 200;
 const PATTERN_BYTES_MAX: usize = 4096;
 
-/// Reads what every JVM and Tomcat have, and further MBeans by rules.
+/// Reads the standard metrics of every JVM and of Tomcat, and the other MBeans that its rules match.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct JvmCounter {
-    /// The profiles of the JVMs that are read. Empty: all that a node has.
+    /// The profiles of the JVMs to read. If the list is empty, all JVMs of the node are read.
     pub jvms: Vec<Name>,
     /// Which of the metrics are stored.
     pub filter: MetricFilter,
-    /// The first one that matches a value makes its series.
+    /// The rules that turn MBean values into series. For each value, the first matching rule is used.
     pub rules: Vec<JvmRule>,
-    /// Patterns for the MBeans that the rules see. Empty: all.
+    /// The rules apply only to MBeans that match one of these patterns. If the list is empty, they apply to all.
     pub include: Vec<String>,
-    /// Patterns for those that they don't see.
+    /// The rules do not apply to MBeans that match one of these patterns.
     pub exclude: Vec<String>,
     /// Whether the rules yield names of metrics in lower case.
     pub lowercase_names: bool,
-    /// The same for names of labels.
+    /// Whether the rules yield names of labels in lower case.
     pub lowercase_labels: bool,
 }
 
@@ -37,9 +37,9 @@ pub struct JvmCounter {
 pub struct JvmRule {
     /// A regular expression of Java. `None` matches everything.
     pub pattern: Option<String>,
-    /// The name of the metric. `None` for one that is made of the MBean's.
+    /// The name of the metric. With `None`, it is derived from the name of the MBean.
     pub name: Option<String>,
-    /// The value, in place of the attribute's.
+    /// If set, the sample has this value instead of the attribute's value.
     pub value: Option<String>,
     /// What the value is multiplied by.
     pub value_factor: Option<f64>,
@@ -59,7 +59,7 @@ pub struct JvmRule {
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum JvmRuleType {
-    /// It is not known.
+    /// The type of the metric is unknown.
     #[default]
     Untyped,
     /// It may go up and down.
@@ -95,7 +95,7 @@ impl JvmCounter {
         }
     }
 
-    /// Whether it is small enough that its patterns may be compiled.
+    /// Returns whether the counter is within the size limits, so that its patterns may be compiled.
     pub fn is_within_limits(&self) -> bool {
         self.rules.len() <= RULES_MAX && self.rules.iter().all(JvmRule::is_short)
     }

@@ -18,13 +18,13 @@ pub struct WatchedLog {
     pub file: Option<String>,
     /// The systemd unit whose journal is read.
     pub unit: Option<String>,
-    /// For `grep -E`. It may begin with `(?i)`, which stands for the option `-i`.
+    /// The pattern for `grep -E` that selects the lines to count. It may begin with `(?i)`, which stands for the option `-i`.
     pub pattern: String,
 }
 
 impl WatchedLog {
-    /// Why not every `grep -E` would read the pattern as it is meant. Like [`super::filter::MetricFilter::mistakes`], this is
-    /// checked before a counter is proposed.
+    /// Returns an error message if some implementations of `grep -E` would misread the pattern. Like
+    /// [`super::filter::MetricFilter::mistakes`], this is checked before a counter is proposed.
     pub fn mistake(&self) -> Option<String> {
         let pattern = self.pattern.strip_prefix("(?i)").unwrap_or(&self.pattern);
         if self.pattern.len() > PATTERN_BYTES_MAX {
@@ -41,7 +41,7 @@ impl WatchedLog {
     }
 }
 
-/// The same pattern for the crate `regex`, or what `grep -E` does not know.
+/// Translates the pattern for the crate `regex`. The error names the syntax that `grep -E` does not support.
 fn for_regex(pattern: &str) -> Result<String, &'static str> {
     let mut translated = String::new();
     let mut rest = pattern;

@@ -1,4 +1,4 @@
-//! What exporters say about their metrics.
+//! The metadata that exporters publish about their metrics: type, help text and unit.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,21 +10,21 @@ use crate::stored;
 pub struct MetricMetadata {
     /// The name of the family.
     pub metric: String,
-    /// Such as `counter` or `gauge`.
+    /// The type of the metric, such as `counter` or `gauge`.
     pub kind: String,
     /// What it measures.
     pub help: String,
-    /// Such as `seconds`. Mostly empty.
+    /// The unit, such as `seconds`. It is empty for most metrics.
     pub unit: String,
 }
 
 impl MetricMetadata {
-    /// The most descriptions in one command.
+    /// One command may contain at most this many descriptions.
     pub const AT_ONCE_MAX: usize = 256;
     /// The longest name of a metric that can have a description, in bytes.
     pub const METRIC_BYTES_MAX: usize = 256;
 
-    /// The same, with texts that are short enough to be stored.
+    /// Returns a copy whose texts are truncated to the length that may be stored.
     pub fn shortened(&self) -> MetricMetadata {
         MetricMetadata {
             metric: cut(&self.metric, MetricMetadata::METRIC_BYTES_MAX),

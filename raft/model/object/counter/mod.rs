@@ -40,7 +40,7 @@ pub struct Counter {
 }
 
 impl CounterSource {
-    /// The `type` in documents.
+    /// Returns the value of the field `type` in the counter's document.
     pub fn type_name(&self) -> &'static str {
         match self {
             CounterSource::Ssh(_) => "ssh",
@@ -91,7 +91,7 @@ impl Counter {
         self.clusters.iter().any(|selector| selector.covers(cluster))
     }
 
-    /// Whether its series have labels. Only PromQL reads those.
+    /// Returns whether the counter's series have labels. Such series can only be read with PromQL.
     pub fn is_labelled(&self) -> bool {
         self.filter().is_some()
     }
@@ -110,7 +110,7 @@ impl Counter {
         matches!(&self.source, CounterSource::Scrape(scrape) if scrape.via == Via::Peer && scrape.depends_on_node())
     }
 
-    /// Which metrics it stores, if it has labels.
+    /// Returns the filter that selects the metrics to store, if the counter's series have labels.
     pub fn filter(&self) -> Option<&MetricFilter> {
         static ALL: LazyLock<MetricFilter> = LazyLock::new(MetricFilter::default);
         match &self.source {
@@ -206,14 +206,14 @@ impl ObjectContent for Counter {
 #[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum ClusterSelector {
-    /// `"*"`: all of them.
+    /// The counter is collected on all clusters. Documents write this as `"*"`.
     All,
     /// Only the cluster of this name.
     Named(Name),
 }
 
 impl ClusterSelector {
-    /// `None` for all clusters.
+    /// Returns the name of the selected cluster, or `None` if all clusters are selected.
     pub fn name(&self) -> Option<&Name> {
         match self {
             ClusterSelector::All => None,

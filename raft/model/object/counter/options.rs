@@ -1,4 +1,4 @@
-//! The settings that counters of the types `linux` and `scrape` have got after their first release.
+//! The settings that were added to counters of the types `linux` and `scrape` after their first release.
 
 use std::collections::BTreeMap;
 
@@ -16,17 +16,17 @@ const HEADERS_MAX: usize = 32;
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct LinuxOptions {
-    /// Names or patterns of systemd units that are read also while they have not failed.
+    /// Names or patterns of systemd units that are always read, and not only while they have failed.
     pub units: Vec<String>,
     /// Names of programs whose processes are counted.
     pub processes: Vec<String>,
     /// The directory with text files, in place of the usual ones.
     pub textfile_directory: Option<String>,
-    /// Regular expressions for disks and network devices.
+    /// Disks and network devices that match one of these regular expressions are not read.
     pub exclude_devices: Vec<String>,
-    /// Regular expressions for mount points.
+    /// Mount points that match one of these regular expressions are not read.
     pub exclude_mounts: Vec<String>,
-    /// Whether the devices and mounts of containers are read. `None` leaves that to the age of the counter.
+    /// Whether the devices and mounts of containers are read. With `None`, the default depends on when the counter was created.
     pub containers: Option<bool>,
     /// The logs whose matching lines are counted.
     #[since(EVIDENCE)]
@@ -34,7 +34,7 @@ pub struct LinuxOptions {
 }
 
 impl LinuxOptions {
-    /// Like [`super::MetricFilter::mistakes`].
+    /// Returns the compile errors of the exclusion patterns, each with its field, as [`super::MetricFilter::mistakes`] does for a filter.
     pub fn mistakes(&self) -> Vec<(&'static str, String)> {
         let both = self.exclusions().into_iter().filter(|(_, patterns)| fits(patterns));
         both.filter_map(|(pointer, patterns)| {
@@ -100,13 +100,13 @@ fn check_names(
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct ScrapeOptions {
-    /// Whether the exporter's own `job` and `instance` count.
+    /// Whether the labels `job` and `instance` that the exporter sends are kept.
     pub honor_labels: bool,
     /// Further headers of each request.
     pub headers: BTreeMap<String, Value>,
     /// The label `instance`, in which `{host}` and `{node}` are replaced.
     pub instance: Option<String>,
-    /// The statuses with which a probe succeeds. Empty: those of 2xx.
+    /// The HTTP statuses with which a probe succeeds. If the list is empty, any 2xx status succeeds.
     pub expect_status: Vec<u16>,
     /// What the answer to a probe must contain.
     pub expect_text: Option<String>,

@@ -8,11 +8,11 @@ use crate::{ValidationErrors, stored};
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct QueryCounter {
-    /// The expression. The API checks its syntax: another version of the parser must not make peers disagree.
+    /// The PromQL expression. Only the API checks its syntax, so that peers with different versions of the parser can't disagree.
     pub query: String,
     /// Which series it sees.
     pub scope: QueryScope,
-    /// The value of a series that has left the result, and of the cluster while the result is empty.
+    /// This value is stored for a series that is no longer in the result, and for the cluster while the result is empty.
     pub default: Option<f64>,
 }
 
@@ -20,9 +20,9 @@ pub struct QueryCounter {
 #[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum QueryScope {
-    /// Those of that cluster and its nodes.
+    /// The query sees only the series of that cluster and its nodes.
     Cluster,
-    /// All, also those without a cluster.
+    /// The query sees all series, including those that belong to no cluster.
     All,
 }
 

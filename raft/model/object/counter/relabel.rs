@@ -12,7 +12,8 @@ use crate::{ValidationErrors, stored};
 const POINTER: &str = "/metric_relabel_configs";
 const RULES_MAX: usize = 100;
 const REGEX_BYTES_MAX: usize = 16 << 10;
-/// No series with longer labels can be stored, and further rules could multiply their length.
+/// No more rules are applied once the labels of a series exceed this size. Such a series can't be stored, and further rules could multiply
+/// the size.
 const LABELS_BYTES_MAX: usize = 16 << 10;
 
 /// Rules that are applied one after the other.
@@ -28,13 +29,12 @@ pub struct Relabelling {
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Relabel {
-    /// What it does.
     pub action: RelabelAction,
     /// The labels whose values are joined.
     pub source_labels: Vec<String>,
     /// What stands between these values.
     pub separator: String,
-    /// Must match the whole of the joined values, or of a label's name.
+    /// This regular expression must match the whole of the joined values, or the whole name of a label.
     pub regex: String,
     /// The label that is set or compared.
     pub target_label: String,
@@ -76,12 +76,12 @@ impl Default for Relabel {
 }
 
 impl Relabelling {
-    /// The rules in their order.
+    /// Creates a relabelling that applies the rules in the given order.
     pub fn new(rules: Vec<Relabel>) -> Relabelling {
         Relabelling { rules, compiled: Compiled::default() }
     }
 
-    /// The rules in their order.
+    /// Returns the rules in the order in which they are applied.
     pub fn rules(&self) -> &[Relabel] {
         &self.rules
     }
@@ -100,7 +100,7 @@ impl Relabelling {
         Some(labels)
     }
 
-    /// Like [`super::MetricFilter::mistakes`].
+    /// Returns the compile errors of the rules' patterns, each with its field, as [`super::MetricFilter::mistakes`] does for a filter.
     pub fn mistakes(&self) -> Vec<(String, String)> {
         let rules = self.rules.iter().enumerate().take(RULES_MAX);
         let rules = rules.filter(|(_, rule)| rule.regex.len() <= REGEX_BYTES_MAX);
@@ -192,7 +192,7 @@ impl Relabel {
     }
 }
 
-/// `None` if the text does not match.
+/// Fills `template` with the groups that `regex` captures in `text`. Returns `None` if the text does not match.
 fn expand(regex: &Regex, text: &str, template: &str) -> Option<String> {
     let mut expanded = String::new();
     regex.captures(text)?.expand(template, &mut expanded);

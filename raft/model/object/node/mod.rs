@@ -16,7 +16,7 @@ pub struct Node {
     pub cluster: Name,
     /// A host name or an IP address.
     pub hostname: String,
-    /// The SSH port; `None` for that of the profile.
+    /// The SSH port. With `None`, the port of the SSH profile is used.
     pub port: Option<u16>,
     /// How to connect over SSH. A node without profile and without JVMs only has samples that clients push.
     pub ssh_profile: Option<Name>,

@@ -24,15 +24,15 @@ pub struct ScalingMeasure {
 pub enum MeasureSource {
     /// From the samples of a counter.
     Counter {
-        /// It is read on the nodes of the policy's cluster.
+        /// The counter, which is read on the nodes of the policy's cluster.
         counter: Name,
-        /// `None` for all instances.
+        /// The instance of the counter to measure. With `None`, all instances are measured.
         instance: Option<String>,
     },
-    /// From a formula that rscaler knows (`measure`).
+    /// The values come from a built-in formula. Documents name it in the field `measure`.
     #[since(SCALING)]
     Host(HostMeasure),
-    /// From PromQL (`expr`). The API checks its syntax.
+    /// The values come from the PromQL in the field `expr`. The API checks its syntax.
     #[since(SCALING)]
     Expression(String),
 }
@@ -47,7 +47,7 @@ pub enum HostMeasure {
     Memory,
     /// The load average of one minute.
     Load,
-    /// The requests of an application in a second.
+    /// The requests per second that an application handles.
     #[since(SERVERS)]
     Requests,
     /// The requests that end with a server error, in percent.
@@ -72,7 +72,7 @@ impl HostMeasure {
         HostMeasure::Pool,
     ];
 
-    /// As written in documents.
+    /// Returns the name that documents use for the measure.
     pub fn as_str(self) -> &'static str {
         match self {
             HostMeasure::Cpu => "cpu",
@@ -107,12 +107,12 @@ impl HostMeasure {
 }
 
 impl MeasureSource {
-    /// `None` unless it reads a counter.
+    /// Returns the counter that the rule reads, or `None` if it has another source.
     pub fn counter(&self) -> Option<&Name> {
         if let MeasureSource::Counter { counter, .. } = self { Some(counter) } else { None }
     }
 
-    /// `None` unless it reads one instance of a counter.
+    /// Returns the instance, if the rule reads only one instance of a counter.
     pub fn instance(&self) -> Option<&str> {
         if let MeasureSource::Counter { instance, .. } = self { instance.as_deref() } else { None }
     }
@@ -154,7 +154,7 @@ fn is_separator(character: char) -> bool {
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Purpose {
-    /// The rule at this position measures it.
+    /// The expression is the measure of the rule at this position.
     Rule(u8),
     /// Its results are the nodes to replace.
     Unhealthy,
@@ -162,7 +162,7 @@ pub enum Purpose {
     Busy,
 }
 
-/// The results of an expression by their node, with `None` for the whole cluster; or why it has failed.
+/// The results of an expression by node, or the error message if it has failed. The key `None` stands for the whole cluster.
 pub type Measured = Result<BTreeMap<Option<Name>, Vec<f64>>, String>;
 
 impl Purpose {
@@ -181,8 +181,8 @@ impl Purpose {
     }
 }
 
-/// Whether a result of this expression for a whole cluster says how much each node has. Any other result is a total, such as the
-/// length of a queue. This looks only at the text, because peers with different versions of the parser have to agree.
+/// Returns whether a result of this expression for a whole cluster is a value per node. Any other result is a total, such as the length of
+/// a queue. This looks only at the text, because peers with different versions of the parser have to agree.
 pub fn is_share(expression: &str) -> bool {
     let outside_texts = expression.split(['"', '\'']).step_by(2);
     outside_texts.into_iter().any(|code| {

@@ -11,7 +11,7 @@ use crate::level::{FIRST, SCALING};
 use crate::scaling::service::check_expression;
 use crate::{DAY, KIB, Name, References, Service, Step, ValidationErrors, stored};
 
-/// The most nodes of a cluster that is scaled.
+/// A cluster with a scaling policy may have at most this many nodes.
 const NODES_MAX: u32 = 10_000;
 const RULES_MAX: usize = 16;
 
@@ -20,7 +20,7 @@ const RULES_MAX: usize = 16;
 #[stored(fields = 11)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ScalingPolicy {
-    /// The cluster. No other policy may have the same.
+    /// The cluster to scale. A cluster can have only one policy.
     pub cluster: Name,
     /// The lower bound for the number of nodes; at most `max`.
     pub min: u32,
@@ -32,7 +32,7 @@ pub struct ScalingPolicy {
     pub remove: Option<Name>,
     /// The rules, at most 16.
     pub rules: Vec<ScalingRule>,
-    /// The pause after the cluster has grown until it may grow again.
+    /// After the cluster has grown, it does not grow again for this long.
     pub cooldown_out: Duration,
     /// The cluster shrinks if its rules have wanted fewer nodes for this long.
     pub cooldown_in: Duration,
@@ -40,15 +40,15 @@ pub struct ScalingPolicy {
     pub warm_up: Duration,
     /// After this time, a node that no peer reaches is replaced.
     pub replace_unreachable: Option<Duration>,
-    /// Whether it only records what it would do.
+    /// Whether the policy only records its decisions, without adding or removing nodes.
     pub dry_run: bool,
     /// The steps that send the cluster's members to its balancers after each change.
     #[since(SCALING, old_form)]
     pub balancers: Vec<Step>,
-    /// PromQL whose results are the nodes to replace.
+    /// A PromQL expression that returns the nodes to replace.
     #[since(SCALING, old_form)]
     pub unhealthy: Option<String>,
-    /// How long a node must be among those results. `None` for the default.
+    /// How long `unhealthy` must return a node before the node counts as unhealthy. With `None`, the default applies.
     #[since(SCALING, old_form)]
     pub unhealthy_for: Option<Duration>,
     /// PromQL whose results are the nodes that must not be deleted now.
@@ -97,11 +97,11 @@ pub enum ScalingRule {
         /// The number of nodes from then on. The other rules may change it.
         desired: Option<u32>,
     },
-    /// Wants as many nodes as the targets wanted at the same time of earlier weeks: see [`crate::Demand`].
+    /// Asks for as many nodes as the target rules asked for at the same time in earlier weeks: see [`crate::Demand`].
     Forecast {
-        /// How long before they are needed it wants them.
+        /// The rule asks for nodes this long before they are expected to be needed.
         ahead: Duration,
-        /// Whether the cluster gets them. Otherwise it is only advice.
+        /// Whether the forecast changes the size of the cluster. Otherwise it is only shown as advice.
         act: bool,
     },
 }

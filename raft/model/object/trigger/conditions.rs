@@ -12,7 +12,7 @@ use crate::{Name, stored};
 pub struct Conditions {
     /// The cluster that it watches.
     pub cluster: Name,
-    /// 1 to 16.
+    /// The conditions, of which there are 1 to 16.
     pub when: Vec<Condition>,
     /// Whether any or all of them must hold (`match`).
     pub matching: Matching,
@@ -69,7 +69,7 @@ impl Operator {
         }
     }
 
-    /// As written in documents.
+    /// Returns the operator as documents write it.
     pub fn as_str(self) -> &'static str {
         match self {
             Operator::Greater => ">",
@@ -96,7 +96,7 @@ pub enum Matching {
 #[stored(variants = 6)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Aggregate {
-    /// They are not: each series is compared by itself.
+    /// The values are not combined: each series is compared separately.
     Each,
     /// The mean of the latest samples.
     Avg,
@@ -111,7 +111,7 @@ pub enum Aggregate {
 }
 
 impl Aggregate {
-    /// As written in documents.
+    /// Returns the name that documents use for the aggregate.
     pub fn as_str(self) -> &'static str {
         match self {
             Aggregate::Each => "each",

@@ -30,40 +30,41 @@ pub struct Trigger {
     /// The job that is run in place of `steps`.
     #[since(JOBS, old_form)]
     pub job: Option<JobCall>,
-    /// The most runs that are open at a time. Further ones wait.
+    /// At most this many runs of the trigger are active at a time. Further runs wait.
     #[since(ALERTS, old_form)]
     pub at_once: Option<u32>,
-    /// When it starts no more runs.
+    /// The limit on recent runs after which the trigger starts no more.
     #[since(ALERTS, old_form)]
     pub give_up: Option<GiveUp>,
     /// Defines whom the trigger notifies.
     pub notify: Notify,
 }
 
-/// How a trigger finds its alerts. Its parts have no place for tags, so a new field belongs to [`Trigger`] or [`Rule`].
+/// How a trigger finds its alerts. The encoding of these types has no room for tagged fields, so add new fields to [`Trigger`] or
+/// [`Rule`].
 #[stored(variants = 1)]
 #[derive(Clone, PartialEq, Debug)]
 pub enum TriggerSource {
-    /// Apply compares the samples of counters with thresholds.
+    /// The state machine compares the samples of counters with thresholds when it applies them.
     Conditions(Conditions),
     /// A peer evaluates PromQL.
     #[since(ALERTS)]
     Expression(Expression),
 }
 
-/// PromQL with an alert for each of its results, as in an alerting rule of Prometheus.
+/// A PromQL expression that raises an alert for each of its results, like an alerting rule of Prometheus.
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Debug)]
 pub struct Expression {
-    /// What is evaluated.
+    /// The expression, and the settings for its evaluation.
     pub rule: Rule,
     /// The clusters whose series it sees.
     pub clusters: Vec<ClusterSelector>,
     /// How often it is evaluated.
     pub interval: Duration,
-    /// How long an alert goes on firing without its result.
+    /// How long an alert keeps firing after the expression has stopped returning it.
     pub keep_firing: Duration,
-    /// Templates of texts for people.
+    /// Templates for the annotations of the alerts, such as their summary.
     pub annotations: BTreeMap<String, String>,
 }
 
@@ -80,20 +81,20 @@ pub enum Per {
     Series,
 }
 
-/// An alert gets no run if there have been `after` runs `within` this time.
+/// Limits a trigger's runs: no run is started for an alert if there have already been `after` runs in the period `within`.
 #[stored(fields = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct GiveUp {
-    /// 1 to 1,000.
+    /// The number of runs after which the trigger gives up: 1 to 1,000.
     pub after: u32,
-    /// A minute to 30 days.
+    /// The period in which runs are counted: 1 minute to 30 days.
     pub within: Duration,
-    /// Whether the runs for each node are counted by themselves.
+    /// Whether the runs are counted separately for each node.
     pub is_per_node: bool,
 }
 
 impl Trigger {
-    /// How peers below [`crate::level::BARE_TRIGGERS`] refuse a trigger with neither steps nor receivers.
+    /// The error message with which peers below [`crate::level::BARE_TRIGGERS`] refuse a trigger that has neither steps nor receivers.
     pub const STEPS_NEEDED: &str = "give 1 to 64 steps, or `notify`";
 
     /// An enabled trigger that fires at once for all its alerts, has no steps, and notifies the default receivers.
@@ -112,7 +113,7 @@ impl Trigger {
         }
     }
 
-    /// `None` if it has an expression.
+    /// Returns the trigger's threshold conditions, or `None` if it has an expression.
     pub fn conditions(&self) -> Option<&Conditions> {
         match &self.source {
             TriggerSource::Conditions(conditions) => Some(conditions),
@@ -120,7 +121,7 @@ impl Trigger {
         }
     }
 
-    /// `None` if it has conditions.
+    /// Returns the trigger's expression, or `None` if it has threshold conditions.
     pub fn expression(&self) -> Option<&Expression> {
         match &self.source {
             TriggerSource::Conditions(_) => None,
