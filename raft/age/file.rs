@@ -68,13 +68,13 @@ pub fn decrypt(identity: &Identity, file: &[u8]) -> Result<Vec<u8>, Error> {
     Ok(plain)
 }
 
-/// What a file consists of. Nothing of it is authenticated yet.
+/// The parsed parts of an encrypted file. None of them is authenticated yet.
 struct Parts<'a> {
     share: Recipient,
     wrapped: [u8; 32],
     mac: [u8; 32],
     nonce: &'a [u8],
-    /// Never empty.
+    /// The encrypted content. It is never empty.
     chunks: &'a [u8],
 }
 
@@ -93,7 +93,7 @@ impl Parts<'_> {
     }
 }
 
-/// The header as far as its MAC covers it.
+/// Returns the part of the header that the MAC covers.
 fn header(share: &Recipient, wrapped: &[u8]) -> String {
     format!("{VERSION}\n{STANZA}{}\n{}\n---", BASE64.encode(share.0), BASE64.encode(wrapped))
 }
@@ -117,7 +117,7 @@ fn derive(secret: &[u8], salt: &[u8], purpose: &str) -> [u8; 32] {
     key
 }
 
-/// It marks the last chunk, so that a file can't be cut short.
+/// Returns the nonce of a chunk. The nonce marks the last chunk, so that decryption detects a truncated file.
 fn chunk_nonce(number: usize, count: usize) -> [u8; NONCE_LEN] {
     let mut nonce = [0; NONCE_LEN];
     nonce[3..11].copy_from_slice(&(number as u64).to_be_bytes());

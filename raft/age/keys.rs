@@ -1,4 +1,4 @@
-//! The two halves of a key, and their texts.
+//! Secret and public keys, and their text formats.
 
 use std::fmt;
 use std::str::FromStr;
@@ -17,19 +17,19 @@ const SECRET_CHARS: usize = 74;
 /// Why a text is not a key. No message repeats the text.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum KeyError {
-    /// It has no secret key.
+    /// The text contains no secret key.
     #[error("a recovery key begins with `AGE-SECRET-KEY-1`")]
     NoSecretKey,
-    /// It has only the public half.
+    /// The text contains only the public key.
     #[error("this is the public half of a key: the recovery key begins with `AGE-SECRET-KEY-1`")]
     PublicHalf,
-    /// It has more than one secret key.
+    /// The text contains more than one secret key.
     #[error("it has several keys: give one at a time")]
     Several,
-    /// Its checksum is wrong.
+    /// The key's checksum is wrong.
     #[error("the key is mistyped or incomplete: its checksum is wrong. A whole key has 74 characters")]
     Mistyped,
-    /// It is no usable public key.
+    /// The text is not a usable public key.
     #[error("a public key begins with `age1`, and has 62 characters")]
     NoPublicKey,
 }
@@ -51,25 +51,25 @@ impl Identity {
         random().map(Identity)
     }
 
-    /// Its public half.
+    /// Returns the public key that belongs to this secret key.
     pub fn recipient(&self) -> Recipient {
         Recipient(x25519(self.0, X25519_BASEPOINT_BYTES))
     }
 
-    /// Its text, `AGE-SECRET-KEY-1…`.
+    /// Returns the secret key as text, in the form `AGE-SECRET-KEY-1…`.
     pub fn expose(&self) -> String {
         encode(SECRET_PREFIX, &self.0).to_ascii_uppercase()
     }
 
-    /// The secret that this key shares with `other`. `None` if `other` would give the same one for all keys.
+    /// Computes the secret that this key shares with `other`. Returns `None` if `other` would give the same secret for every key.
     pub(crate) fn shared_with(&self, other: &Recipient) -> Option<[u8; 32]> {
         let shared = x25519(self.0, other.0);
         (shared.iter().fold(0, |all, byte| all | byte) != 0).then_some(shared)
     }
 }
 
-/// Takes a key as people keep it: in either case, with blanks and line ends anywhere, with the dashes of a word processor, in
-/// UTF-16, and amid other text. Lines that `age-keygen` would take for comments don't count.
+/// Parses a key that a person may have copied or retyped. It accepts upper and lower case, spaces and line breaks anywhere, the dashes of
+/// a word processor, UTF-16, and other text around the key. It ignores lines that `age-keygen` treats as comments.
 impl FromStr for Identity {
     type Err = KeyError;
 

@@ -1,7 +1,8 @@
-//! Keys and small files in the format of age (<https://c2sp.org/age>), for one X25519 recipient. Backups carry their keyring so.
+//! Keys and small files in the format of age (<https://c2sp.org/age>), for one X25519 recipient. Backups store their keyring in this
+//! format.
 //!
-//! The crate `age` would add over 30 packages, most of them for translated messages and other kinds of recipients. Here,
-//! ring and dalek do the cryptography, and a test checks keys and files against the program `age`.
+//! The crate `age` would add over 30 packages, most of them for translated messages and other kinds of recipients. Here, ring and dalek do
+//! the cryptography, and a test checks keys and files against the program `age`.
 
 mod file;
 mod keys;

@@ -24,7 +24,8 @@ impl<'de> Decoder<'de> {
         bincode::DefaultOptions::new().deserialize_from(&mut self.rest).map_err(|error| start.explain(error))
     }
 
-    /// A tag that no field has asked for shows as a number that does not decode.
+    /// If decoding has stopped at a tag, replaces `error` by one that names the unknown field. bincode would only report a number that
+    /// does not decode.
     #[cold]
     fn explain(mut self, error: Error) -> Error {
         match self.tag() {
@@ -35,7 +36,7 @@ impl<'de> Decoder<'de> {
         }
     }
 
-    /// Proposals are sent as sequences of bytes, so this is called very often.
+    /// Reads one byte. This is called very often, because proposals are sent as sequences of bytes.
     #[inline]
     fn byte(&mut self) -> Result<u8> {
         let [byte, rest @ ..] = self.rest else { return Err(cut_short()) };

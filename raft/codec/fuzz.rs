@@ -1,4 +1,4 @@
-//! What the fuzz targets of all crates share.
+//! Helpers that the fuzz targets of all crates share.
 #![allow(clippy::unwrap_used)]
 
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ pub fn seeds() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fuzz/seeds")
 }
 
-/// Runs `targets` with all their seeds. For the normal tests of each package.
+/// Runs `targets` with all their seeds. The normal tests of each package call this.
 pub fn replay(targets: &[Target]) {
     for (name, target) in targets {
         let files: Vec<_> = std::fs::read_dir(seeds().join(name)).unwrap().collect();

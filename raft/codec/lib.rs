@@ -102,7 +102,7 @@ impl Error {
     }
 }
 
-/// Encodes a value without an envelope. Only for types of this package, which always encode.
+/// Encodes a value without an envelope. Use it only for the types of this package, because their encoding never fails.
 pub fn encode_plain<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     bincode::DefaultOptions::new()
         .serialize(value)
@@ -168,7 +168,7 @@ pub fn decode_first<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
     decode_front(bytes).map(|(value, _)| value)
 }
 
-/// The value with which `bytes` begin, and the bytes after it.
+/// Decodes the value at the start of `bytes`, and returns it with the remaining bytes.
 fn decode_front<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, &[u8]), Error> {
     let mut decoder = Decoder { rest: bytes };
     let value = T::deserialize(&mut decoder).map_err(|error| undecodable(type_name::<T>(), &error))?;

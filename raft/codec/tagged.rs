@@ -22,7 +22,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub(crate) const MARKER: u8 = 255;
 
 thread_local! {
-    /// See [`up_to_level`].
+    /// Fields of a higher feature level than this are left out when encoding. [`up_to_level`] sets it.
     static LEVEL_MAX: Cell<u16> = const { Cell::new(u16::MAX) };
 }
 
@@ -39,14 +39,14 @@ pub fn up_to_level<T>(level: u16, encode: impl FnOnce() -> T) -> T {
     encode()
 }
 
-/// serde has no way to ask whether a value is there. So the decoder is asked for a newtype, whose name is the
-/// tag. No Rust type has such a name.
+/// Whether the name of a newtype is a field's tag. serde has no way to ask whether a value is present, so a tagged field asks the decoder
+/// for a newtype whose name is the tag. No Rust type has such a name.
 #[inline]
 pub(crate) fn is_tag(name: &str) -> bool {
     matches!(name.as_bytes(), [b'+', ..])
 }
 
-/// Whether a field is left out.
+/// Whether a field has its default value, and so is left out of the encoding.
 pub fn is_unset<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
@@ -61,7 +61,7 @@ pub fn serialize<T: Serialize, S: Serializer>(
     value: &T,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    // Formats such as JSON name each field anyway.
+    // Formats such as JSON need no tag, because they already name each field.
     if serializer.is_human_readable() {
         return value.serialize(serializer);
     }

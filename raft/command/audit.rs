@@ -34,9 +34,9 @@ pub struct FailedLogins {
 }
 
 impl FailedLogins {
-    /// The most items in one command.
+    /// One command may contain at most this many items.
     pub const PLACES_MAX: usize = 16;
-    /// The most user names in one item.
+    /// One item may list at most this many user names.
     pub const USERS_MAX: usize = 3;
 }
 
@@ -44,9 +44,9 @@ impl FailedLogins {
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Refusals {
-    /// The sender of the first one.
+    /// The sender of the first refused request.
     pub origin: Origin,
-    /// How many there were.
+    /// The number of refused requests.
     pub count: u32,
     /// The request and why it was refused; at most [`Refusals::TEXT_BYTES_MAX`] are kept. `None` stands for all further requests
     /// of a sender that has tried many different ones.
@@ -54,13 +54,13 @@ pub struct Refusals {
 }
 
 impl Refusals {
-    /// The most items in one command.
+    /// One command may contain at most this many items.
     pub const ITEMS_MAX: usize = 256;
-    /// The longest text.
+    /// At most this many bytes of `text` are kept.
     pub const TEXT_BYTES_MAX: usize = 512;
 }
 
-/// Something that is recorded as an event, and changes nothing else. Most are what a client does.
+/// An activity that is recorded as an event, and changes nothing else. Most activities are actions of a client.
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Activity {
@@ -75,7 +75,7 @@ pub enum Activity {
     CounterTrial {
         /// The name of the counter.
         counter: Name,
-        /// Where it is read and what it does; at most 1 KiB is kept.
+        /// Describes where the counter is read and what it does. At most 1 KiB is kept.
         what: String,
     },
     /// A peer has found that its disk will be full soon.

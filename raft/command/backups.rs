@@ -10,37 +10,38 @@ use rscaler_model::{Executor, Name, Timestamp, level, stored};
 #[stored(variants = 4, fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum BackupChange {
-    /// A peer takes on the next backup of a plan. Refused while another session works on it.
+    /// A peer begins the next backup of a plan. The command is refused while another session works on that backup.
     Begin {
         /// The plan that is due.
         plan: Name,
         /// The peer's session.
         maker: Executor,
-        /// When the last good backup began, as the peer knows it. Refused if there is a newer one.
+        /// When the last good backup began, as far as the peer knows. The command is refused if there is a newer good backup.
         after: Option<Timestamp>,
     },
-    /// The backup is stored and was read back, or it has failed. Refused unless `maker` has begun it.
+    /// Reports that the backup is stored and was read back, or that it has failed. The command is refused unless `maker` began the backup.
     End {
         /// The plan of the backup.
         plan: Name,
-        /// The session that has begun it.
+        /// The session that began the backup.
         maker: Executor,
         /// The backup, or why there is none.
         result: Result<StoredBackup, String>,
     },
     /// A client has written a whole backup.
     Downloaded,
-    /// A person has shown a copy of the keyring that has the key of this number.
+    /// A person has proved that they have a copy of the keyring that contains the key with this number.
     KeyringSaved(u32),
     /// Later backups are made for this recovery key.
     #[since(level::RECOVERY_KEY, fields = 2)]
     SetRecoveryKey {
-        /// Its public half, an X25519 key.
+        /// The public half of the recovery key, an X25519 key.
         public: [u8; 32],
-        /// Whether it may take the place of another one.
+        /// Whether this key may replace an existing recovery key.
         may_replace: bool,
     },
-    /// A person has shown the recovery key with this public half. Refused if backups are made for another one.
+    /// A person has proved that they have the recovery key with this public half. The command is refused if backups are made for another
+    /// key.
     #[since(level::RECOVERY_KEY)]
     RecoveryKeySaved([u8; 32]),
     /// Sets the expiry of the backup in progress, before it is written. Refused unless `maker` has begun that backup.
@@ -48,20 +49,20 @@ pub enum BackupChange {
     Retain {
         /// The plan of the backup.
         plan: Name,
-        /// The session that has begun it.
+        /// The session that began the backup.
         maker: Executor,
         /// Replaces the plan's retention, so it covers the older backups, too.
         retention: BackupRetention,
     },
 }
 
-/// How long the backups of a plan stay. It is in the state, so that a destination holds nothing but backups.
+/// Says how long the backups of a plan are kept. It is stored in the state, so that a destination contains only backups.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct BackupRetention {
     /// When backups expire, by the time in their names. A backup without an entry has the expiry of the next entry.
     pub expiries: BTreeMap<Timestamp, Timestamp>,
-    /// When the backups began that were not read back. If they have left a file, it does not count towards `keep`.
+    /// The start times of the backups that were not read back. If such a backup has left a file, that file does not count towards `keep`.
     pub unverified: BTreeSet<Timestamp>,
 }
 
@@ -76,7 +77,7 @@ impl BackupRetention {
 pub struct StoredBackup {
     /// The path of its file, or its address such as `s3://backups/daily.backup`.
     pub location: String,
-    /// Its size.
+    /// The size of the backup.
     pub bytes: u64,
     /// Why fewer or more older backups are left than the plan says.
     pub warning: Option<String>,

@@ -24,7 +24,7 @@ macro_rules! built_in {
                 match self { $(BuiltIn::$variant => $name,)+ }
             }
 
-            /// The trigger's `for`.
+            /// Returns how long an alert must be pending before it fires, like the `for` of a stored trigger.
             pub fn hold(self) -> Duration {
                 Duration::from_secs(match self { $(BuiltIn::$variant => $hold_secs,)+ })
             }

@@ -16,19 +16,19 @@ pub enum ClusterChange {
     Record(Option<Name>, FactType, Option<FactCause>),
     /// Begins a run that adds a machine, with the reason for people.
     Launch(String),
-    /// Notes that a new machine has failed, which delays the next launch. `None` notes that one works.
+    /// Records that a new machine has failed, which delays the next launch. `None` records that a new machine works.
     NoteLaunch(Option<ScalingFailure>),
     /// Cancels the run that orders a machine, unless the provider has made the machine.
     CancelLaunch(Name),
     /// Begins a run that removes a machine, with the reason for people.
     Remove(Name, String),
-    /// Lets a machine serve again whose removal still waits for a balancer.
+    /// Returns a machine to service, if its removal is still waiting for a balancer.
     CancelRemoval(Name),
     /// Restarts the timer that measures how long a machine has been unreachable.
     RestartUnreachable(Name),
     /// Ends the cluster's renewal.
     EndRenewal,
-    /// Lets a restored cluster go on without an answer of its provider.
+    /// Lets a restored cluster continue without an answer from its provider.
     ConfirmHosts,
     /// Accepts the incomplete release with this number as a release that the cluster's hosts should have.
     AcceptRelease(u64),
@@ -38,7 +38,8 @@ pub enum ClusterChange {
     FailInstall {
         /// The host that has not got its release.
         host: Name,
-        /// The host is out of service, and tries again at this time. With `None`, it serves on without the release.
+        /// If set, the host is out of service, and the installation is retried at this time. With `None`, the host keeps serving without
+        /// the release.
         retry_at: Option<Elapsed>,
         /// Whether its machine is marked for replacement.
         replaces: bool,
@@ -55,11 +56,11 @@ pub enum ClusterChange {
 }
 
 impl ClusterChange {
-    /// The most changes in one plan.
+    /// One plan may contain at most this many cluster changes.
     pub const COUNT_MAX: usize = 1000;
-    /// The most launches, and the most removals, that the planner puts into one operation.
+    /// The planner puts at most this many launches, and at most this many removals, into one operation.
     pub const RUNS_MAX: usize = 50;
-    /// The largest record of a host.
+    /// The planner's record of a host may have at most this many bytes.
     pub const RECORD_BYTES_MAX: usize = 256;
 
     pub(crate) fn has_oversized_record(&self) -> bool {

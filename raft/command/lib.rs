@@ -157,7 +157,7 @@ pub enum Command {
     CreateJoinToken {
         /// The token's [`rscaler_model::secrets::join_token::JoinToken::hash`]. The token itself is not in the log.
         hash: [u8; 32],
-        /// How long it is valid, in ms: at most an hour.
+        /// How long the token is valid, in ms. It may be at most an hour.
         ttl_ms: u32,
         /// The role of the peer that joins with it.
         role: PeerRole,
@@ -189,7 +189,7 @@ pub enum Command {
     },
     /// Removes a peer for good. The leader then removes it from the Raft membership.
     RemovePeer(PeerId),
-    /// Like [`Command::PutSettings`], for the settings that all peers know.
+    /// Replaces the settings of the control plane, like [`Command::PutSettings`], but only those that every version of a peer knows.
     ChangeSettings {
         /// The new settings, all of them.
         settings: Settings,
@@ -278,7 +278,7 @@ pub enum Command {
         /// The desired total, within the policy's current `min` and `max`.
         nodes: u32,
     },
-    /// Replaces all machines of a cluster, some at a time, or changes how that continues.
+    /// Starts to replace all machines of a cluster, a few at a time, or changes a renewal that is in progress.
     Renew {
         /// The cluster whose machines are replaced.
         cluster: Name,
@@ -304,14 +304,14 @@ pub enum Command {
         run: RunId,
         /// The index of the step, so that a late decision does not count for the next one.
         step: u32,
-        /// False rejects it.
+        /// True approves the step, and false rejects it.
         approved: bool,
     },
-    /// Stops giving the tasks of a run to peers, or continues with it.
+    /// Pauses or resumes a run. Peers get no tasks of a paused run.
     PauseRun {
         /// A run that has not ended.
         run: RunId,
-        /// False resumes it.
+        /// True pauses the run, and false resumes it.
         paused: bool,
     },
     /// Starts the runs of schedules whose times have come. Only the leader proposes it. Times that were applied before are ignored.
@@ -321,7 +321,7 @@ pub enum Command {
     Acknowledge {
         /// A trigger that has sent a message, and still fires.
         trigger: Name,
-        /// What others should know.
+        /// A note for other people who look at the trigger.
         note: String,
     },
     /// Records requests that a peer has refused; at most [`Refusals::ITEMS_MAX`] items.
@@ -342,7 +342,7 @@ pub enum Command {
     DeleteSamples {
         /// The series that the proposer has found, and for which it has checked the role. Unknown ones are ignored.
         series: Vec<SeriesId>,
-        /// What was asked for, for the audit trail, such as ``of node `web01` ``.
+        /// Describes the requested series for the audit trail, such as ``of node `web01` ``.
         what: String,
     },
     /// Like [`Command::ChangeSettings`], and also sets the limit on the disk space of samples.
@@ -352,7 +352,7 @@ pub enum Command {
         settings: Settings,
         /// The new `rscaler_state::SampleRoom::keep_bytes`.
         keep_bytes: Option<u64>,
-        /// As in [`Command::ChangeSettings`].
+        /// The version that the present settings must have, as in [`Command::ChangeSettings`]. `None` accepts any version.
         version: Option<u64>,
     },
     /// Deletes the oldest samples, so that the others fit into their limit. Only the leader proposes it.
@@ -360,7 +360,7 @@ pub enum Command {
     CutSamples {
         /// The samples before this time are deleted, but never those of the last hour.
         before: Timestamp,
-        /// The limit for which the time was computed. The command is refused if there is another one by now.
+        /// The limit for which `before` was computed. The command is refused if the limit has changed since.
         keep_bytes: u64,
     },
     /// Activates the changes that this feature level makes to the behavior of older commands. The leader proposes it once all
@@ -374,9 +374,9 @@ pub enum Command {
     /// log.
     #[since(level::DELIVERIES, fields = 2)]
     Resent {
-        /// The action that sends them.
+        /// The action that sends the alerts.
         action: Name,
-        /// Why it has failed; at most 1 KiB is kept.
+        /// Why sending has failed, or `None` if it works again. At most 1 KiB is kept.
         failure: Option<String>,
     },
     /// Stores what an exporter says about metrics that have no description yet.
@@ -384,7 +384,7 @@ pub enum Command {
     DescribeMetrics {
         /// The counter that stores their series.
         counter: Name,
-        /// At most [`rscaler_model::MetricMetadata::AT_ONCE_MAX`].
+        /// The descriptions. One command may have at most [`rscaler_model::MetricMetadata::AT_ONCE_MAX`].
         metrics: Vec<rscaler_model::MetricMetadata>,
     },
     /// A counter that is read once for a cluster has begun to fail, or works again. Other results are not in the log.
@@ -394,10 +394,10 @@ pub enum Command {
         counter: Name,
         /// The cluster for which it was read.
         cluster: Name,
-        /// Why it has failed, or what was wrong with a part of it; at most 512 bytes are kept.
+        /// Why the reading has failed, or what was wrong with a part of it. At most 512 bytes are kept.
         failure: Option<String>,
     },
-    /// Runs the steps of a schedule now. Its times stay as they are.
+    /// Runs the steps of a schedule now. Its scheduled times do not change.
     #[since(level::SCHEDULES_BY_HAND)]
     ExecuteSchedule(Name),
     /// Replaces all settings of the control plane.
@@ -405,7 +405,7 @@ pub enum Command {
     PutSettings {
         /// The new settings.
         settings: Box<Settings>,
-        /// As in [`Command::ChangeSettings`].
+        /// The version that the present settings must have, as in [`Command::ChangeSettings`]. `None` accepts any version.
         version: Option<u64>,
     },
     /// Lets a shorter retention or a lower `keep_bytes` begin now, instead of an hour after it was set.
@@ -414,7 +414,7 @@ pub enum Command {
     /// Deletes expired samples as a tick would, but leaves the clock alone. The leader proposes it while its ticks are refused.
     #[since(level::FULL_DISKS, fields = 1)]
     FreeSpace {
-        /// The time since the previous one, in ms. It counts towards the delay of a shorter retention.
+        /// The time since the previous `FreeSpace`, in ms. It counts towards the delay before a shorter retention takes effect.
         delta_ms: u32,
     },
     /// Records what happens to backups.
@@ -431,11 +431,11 @@ pub enum Command {
     PlanWindow {
         /// The name of the window.
         window: Name,
-        /// The uid and the version for which the times were computed.
+        /// The uid and the version of the window for which the times were computed.
         version: (u64, u64),
-        /// When it opens.
+        /// When the window opens.
         from: Timestamp,
-        /// When it closes.
+        /// When the window closes.
         to: Timestamp,
     },
     /// Starts a run of a job. The reply is [`Reply::Run`] or [`Reply::Repeated`].
@@ -452,15 +452,15 @@ pub enum Command {
     AcknowledgeIncidents {
         /// The ids of the incidents. Incidents that have ended are skipped.
         ids: Vec<u64>,
-        /// What others should know.
+        /// A note for other people who look at the incidents.
         note: String,
     },
     /// Closes an incident and ends its alerts, although no data shows a recovery.
     #[since(level::INCIDENTS, fields = 2)]
     CloseIncident {
-        /// Its number.
+        /// The number of the incident.
         id: u64,
-        /// What others should know.
+        /// A note for other people who look at the incident.
         note: String,
     },
     /// Takes a node out of service, or changes its cordon.
@@ -468,7 +468,7 @@ pub enum Command {
     Cordon {
         /// The name of the node.
         node: Name,
-        /// What others should know.
+        /// Tells other people why the node is cordoned.
         reason: String,
         /// After this time the cordon ends by itself.
         length: Option<Duration>,
@@ -476,14 +476,14 @@ pub enum Command {
     /// Ends the cordon of this node, if it has one.
     #[since(level::ROTATION)]
     Uncordon(Name),
-    /// As [`Command::SetDesired`], but no rule or schedule changes the number for a time.
+    /// Sets a cluster's desired number of nodes like [`Command::SetDesired`], and keeps rules and schedules from changing it for a time.
     #[since(level::ROTATION, fields = 3)]
     HoldDesired {
         /// The name of the cluster.
         cluster: Name,
-        /// How many nodes it should have.
+        /// How many nodes the cluster should have.
         nodes: u32,
-        /// For how long.
+        /// How long the number is held.
         length: Duration,
     },
     /// The leader changes, or has changed, a machine's registration with the load balancers of its provider.
@@ -491,9 +491,9 @@ pub enum Command {
     NoteAttachment {
         /// The name of the machine's node.
         node: Name,
-        /// The provider's id. The note is refused if the node has another machine by now.
+        /// The provider's id of the machine. The note is refused if the node now has another machine.
         instance: String,
-        /// How far that has come.
+        /// The present state of the registration.
         attachment: Attachment,
     },
     /// The leader has compared a cluster with the tag or the inventory that it follows.
@@ -501,9 +501,9 @@ pub enum Command {
     NoteFollow {
         /// The name of the cluster.
         cluster: Name,
-        /// Its uid and its version. The note is refused if it has changed since.
+        /// The cluster's uid and version. The note is refused if the cluster has changed since.
         version: (u64, u64),
-        /// What was found.
+        /// The result of the comparison.
         report: Box<rscaler_model::FollowReport>,
     },
     /// Like [`Command::Configure`], but a restored object also gets back the data that belonged to it, if that data is still
@@ -524,7 +524,7 @@ pub enum Command {
     /// Gives a peer another name.
     #[since(level::BELONGINGS, fields = 2)]
     RenamePeer {
-        /// The number of the peer.
+        /// The peer to rename.
         peer: PeerId,
         /// The new name, which no other peer may have.
         name: Name,
@@ -546,7 +546,7 @@ pub enum Command {
     /// Like [`Command::RecordActivity`], for an activity in a cluster.
     #[since(level::FACTS, fields = 3)]
     RecordActivityAt {
-        /// What the client does.
+        /// The activity to record.
         activity: Activity,
         /// The cluster that the event is about.
         cluster: Name,
@@ -577,12 +577,13 @@ pub enum Command {
         /// The key in OpenSSH's format, without a comment.
         key: String,
     },
-    /// Stores or withdraws second opinions, and moves the hosts of a peer that is cut off from them.
+    /// Stores or withdraws second opinions: the results of a peer's attempts to reach hosts or sites whose readings fail. If the peer is
+    /// cut off from hosts, they move to other peers.
     #[since(level::PLANS, fields = 2)]
     NoteOpinions {
-        /// The peer that has tried.
+        /// The peer that has made the attempts.
         peer: PeerId,
-        /// At most [`opinions::AT_ONCE_MAX`].
+        /// The result for each route, or `None` to withdraw it. One command may have at most [`opinions::AT_ONCE_MAX`].
         opinions: Vec<(opinions::Route, Option<opinions::Opinion>)>,
     },
     /// Like [`Command::StartRun`], with files that are kept only until that run ends.
@@ -617,7 +618,8 @@ impl Command {
             | Command::CutSamples { .. }
             | Command::FreeSpace { .. }
             | Command::ChangeLogins { .. }
-            // A control plane that has filled up under an older version needs these two for `FreeSpace`.
+            // These two commands may use the reserve, because a control plane whose disks filled up under an older version needs them
+            // before it can use `FreeSpace`.
             | Command::AnnouncePeer { .. }
             | Command::UseLevel(_) => true,
             _ => false,

@@ -22,7 +22,7 @@ pub struct Resealed {
 }
 
 impl Resealed {
-    /// The most objects in one command.
+    /// One command may reseal at most this many objects.
     pub const OBJECTS_MAX: usize = 64;
 }
 
@@ -40,7 +40,7 @@ pub struct FilePut {
 }
 
 impl FilePut {
-    /// The most files in one command.
+    /// One command may put at most this many files.
     pub const PUTS_MAX: usize = 1024;
 }
 

@@ -1,9 +1,9 @@
-//! What peers find when they try a host or a site whose readings fail.
+//! Second opinions: the results that peers get when they try to reach a host or a site whose readings fail.
 
 use rscaler_model::{Name, stored};
 use serde::{Deserialize, Serialize};
 
-/// The most opinions in one command.
+/// One command may contain at most this many opinions.
 pub const AT_ONCE_MAX: usize = 250;
 
 /// Something that peers contact directly, so that one peer may reach it while another does not.
@@ -31,7 +31,7 @@ pub enum Opinion {
     Reaches,
     /// The peer has failed, as the readings do.
     Fails,
-    /// The peer has failed after another one had succeeded. It gets no work there.
+    /// The peer has failed after another peer had succeeded. It gets no work on this route.
     CutOff,
     /// The peer's probe has got an answer with this HTTP status, but not the expected answer.
     #[since(rscaler_model::level::ONE_CHECK)]

@@ -125,7 +125,7 @@ pub enum RejectionKind {
     TooMany,
     /// The client has sent too many requests and has to wait. Nothing was done.
     Later {
-        /// How long, in seconds.
+        /// How long the client has to wait, in seconds.
         secs: u32,
     },
     /// The command is too large.
@@ -145,9 +145,9 @@ pub struct FieldError {
 }
 
 impl Rejection {
-    /// The most fields in a refusal.
+    /// A refusal lists at most this many fields.
     const FIELDS_MAX: usize = 100;
-    /// The longest text in a refusal, in bytes.
+    /// Each text in a refusal is truncated to this many bytes.
     const TEXT_BYTES_MAX: usize = 2 << 10;
 
     /// Truncates the refusal to the limits above, because it is sent to the client and stored. Its texts may quote large values.
@@ -165,7 +165,7 @@ impl Rejection {
         Rejection { kind, message: message.into(), fields: Vec::new() }
     }
 
-    /// There is no `what` called `name`.
+    /// Returns a refusal which says that there is no `what` called `name`.
     pub fn not_found(what: impl std::fmt::Display, name: impl std::fmt::Display) -> Rejection {
         Rejection::new(RejectionKind::NotFound, Missing { kind: what, name }.to_string())
     }

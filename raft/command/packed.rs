@@ -11,7 +11,7 @@ use rscaler_series::encoding::rows;
 
 /// The fastest zstd compression level. Higher levels gain little on numbers.
 const LEVEL: i32 = 1;
-/// The largest size after decompression. Larger commands stay as they are.
+/// A packed command may have at most this many bytes after decompression. Larger commands are not packed.
 const UNPACKED_BYTES_MAX: usize = 1 << 20;
 /// A batch with fewer samples than this is not packed, because compression would not make it smaller.
 const ITEMS_MIN: usize = 16;
@@ -92,7 +92,7 @@ impl Packed {
         &self.readings
     }
 
-    /// About the size that the command would have without compression.
+    /// Estimates the size that the command would have without compression.
     pub fn unpacked_bytes(&self) -> usize {
         self.compressed.unpacked_bytes as usize
     }
@@ -115,7 +115,7 @@ impl Readings {
     }
 }
 
-/// `None` if the readings exceed a limit.
+/// Compresses the readings. Returns `None` if they have too many rows or bytes.
 fn compress(mut readings: Readings) -> Option<Compressed> {
     let mut lengths = Vec::new();
     let mut all = Vec::new();

@@ -14,20 +14,20 @@ use crate::cluster_changes::ClusterChange;
 pub struct Plan {
     /// The planner's name. `apply` only counts plans under it, so a new planner needs no feature level.
     pub planner: Name,
-    /// The term of the leader. The plan is refused unless the last tick is of this term.
+    /// The leader's term. The plan is refused unless the last applied tick belongs to this term.
     pub term: u64,
-    /// How many plans of this planner were applied before it read the state. The plan is refused if that has changed.
+    /// How many plans of this planner had been applied when it read the state. The plan is refused if that number has changed.
     pub revision: u64,
     /// Each change is applied or skipped by itself, so that one deleted host does not hold up the others.
     pub changes: Vec<PlannedChange>,
 }
 
 impl Plan {
-    /// The most changes in one plan.
+    /// One plan may contain at most this many changes.
     pub const CHANGES_MAX: usize = 250;
-    /// The most premises of all changes together.
+    /// All changes of a plan together may have at most this many premises.
     pub const PREMISES_MAX: usize = 2000;
-    /// The most encoded bytes of all changes together.
+    /// All changes of a plan together may have at most this many bytes when encoded.
     pub const BYTES_MAX: usize = 256 << 10;
 
     /// How many of the first `changes` fit into one plan.
@@ -95,7 +95,7 @@ pub enum Operation {
         trigger: Name,
         /// Identifies the alert within its trigger.
         id: u64,
-        /// The annotation `reason` names the cause. `apply` does not read it.
+        /// The alert's content. Its annotation `reason` names the cause, but `apply` does not read that annotation.
         alert: Arc<Alert>,
     },
     /// Ends an alert, because its cause is gone.
@@ -148,7 +148,7 @@ pub enum PeerReport {
 }
 
 impl PeerReport {
-    /// The largest encoded report.
+    /// An encoded report may have at most this many bytes.
     pub const BYTES_MAX: usize = 512 << 10;
 }
 
@@ -159,11 +159,11 @@ impl PeerReport {
 pub struct MachineFault {
     /// The name of the check, such as `certificates`.
     pub check: String,
-    /// False for a warning.
+    /// True if the fault is critical, and false if it is only a warning.
     pub is_critical: bool,
     /// What is wrong, for people.
     pub message: String,
-    /// What to do about it.
+    /// Tells people how to correct the fault.
     pub advice: String,
 }
 
@@ -171,7 +171,7 @@ pub struct MachineFault {
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SampleLoss {
-    /// The client that sent them.
+    /// The client that sent the samples.
     pub sender: String,
     /// The reason of the last loss, for people.
     pub why: String,

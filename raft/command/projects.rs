@@ -19,26 +19,26 @@ pub enum ProjectChange {
     Synced {
         /// The project whose repository it is.
         project: Name,
-        /// Why it failed.
+        /// Why the fetch failed, or `None` if it succeeded.
         failure: Option<String>,
         /// Lines for [`rscaler_model::ProjectHistory::known_hosts`] that are new.
         known_hosts: String,
     },
-    /// Lets a run use the newest version of a project, unless it uses one already.
+    /// Lets a run use the newest version of a project, unless the run already uses a version of it.
     Use {
         /// A run that has not ended.
         run: RunId,
         /// A project that the run has just tried to fetch.
         project: Name,
-        /// Why that failed.
+        /// Why the fetch failed, or `None` if it succeeded.
         stale: Option<String>,
     },
-    /// Gives a run the files of the ref that its start has chosen. They don't become a version of the project.
+    /// Gives a run the files of the Git ref that its start request has chosen. They do not become a version of the project.
     #[since(rscaler_model::level::JOBS, fields = 2)]
     UseRef {
         /// A run that has not ended.
         run: RunId,
-        /// What was fetched.
+        /// The files that were fetched for the ref.
         fetched: NewVersion,
     },
 }
@@ -51,10 +51,10 @@ pub struct NewVersion {
     pub project: Name,
     /// The pieces of the archive, in order. All must be stored.
     pub pieces: Vec<Digest>,
-    /// How many files and links it has.
+    /// How many files and links the archive has.
     pub files: u32,
     /// The size of these files.
     pub bytes: u64,
-    /// Needed if the project has a repository, and refused if not.
+    /// The commit of this version. It is required if the project has a repository, and refused otherwise.
     pub commit: Option<Commit>,
 }

@@ -9,7 +9,7 @@ use rscaler_model::{CheckOutput, FailureKind, Name, SeriesKey, Timestamp, level,
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct SampleBatch {
-    /// Where they come from.
+    /// Where the samples come from.
     pub source: SampleSource,
     /// Keys of series that may not exist yet; rows refer to them by [`super::RowSeries::New`].
     pub keys: Vec<SeriesKey>,
@@ -19,7 +19,7 @@ pub struct SampleBatch {
 }
 
 impl SampleBatch {
-    /// The most rows in one command.
+    /// One command may contain at most this many samples.
     pub const ROWS_MAX: usize = 2048;
     /// Proposers add no further keys to a command once their texts have this many bytes.
     pub const KEY_BYTES_MAX: usize = 512 << 10;
@@ -55,7 +55,7 @@ pub struct CheckBatch {
     pub node: Name,
     /// The [`rscaler_model::Assignment::epoch`] under which the peer read them.
     pub epoch: u64,
-    /// At most one per counter.
+    /// The reports, at most one for each counter.
     pub reports: Vec<CheckReport>,
 }
 
@@ -68,7 +68,7 @@ pub struct CheckReport {
     pub counter: Name,
     /// When the reading was due.
     pub at: Timestamp,
-    /// Why it failed, or what was wrong with a part of the output. At most 512 bytes of the text are kept.
+    /// Why the reading failed, or what was wrong with a part of the output. At most 512 bytes of the text are kept.
     pub failure: Option<(FailureKind, String)>,
     /// Failed readings since the last report, including this one.
     pub failures: u32,
@@ -88,6 +88,6 @@ pub struct Collected {
 }
 
 impl Collected {
-    /// The most reports in one command.
+    /// One command may contain at most this many check reports.
     pub const REPORTS_MAX: usize = 256;
 }

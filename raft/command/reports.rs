@@ -23,7 +23,7 @@ pub struct TaskReport {
 #[stored(variants = 7, fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Progress {
-    /// The executor is about to run it. It must not act before this report is committed and accepted.
+    /// The executor is about to run the task. It must not act before this report is committed and accepted.
     Started,
     /// The task printed something.
     Output {
@@ -36,13 +36,13 @@ pub enum Progress {
     Asks(Option<Question>),
     /// A checkpoint or a list of failed hosts as text, for older peers: see [`crate::frozen`].
     Reached(String),
-    /// The task leaves a file behind. It replaces one with the same name.
+    /// The task stores a file. The file replaces an earlier one with the same name.
     Leaves(TaskFile),
     /// The attempt has ended.
     Finished(Ending),
     /// The task reports progress on the machine of its host.
     Machine(MachineReport),
-    /// The task has come this far. The next attempt continues there.
+    /// Records how far the task has come, so that the next attempt can continue from there.
     #[since(level::FACTS)]
     Checkpoint(TaskCheckpoint),
 }
@@ -72,9 +72,9 @@ pub enum EndingResult {
     Succeeded,
     /// The action reported an error, such as an exit code that is not 0.
     Failed,
-    /// The executor stopped it because the task was cancelled.
+    /// The executor stopped the attempt because the task was cancelled.
     Cancelled,
-    /// It was stopped because it exceeded its timeout.
+    /// The attempt was stopped because it exceeded its timeout.
     TimedOut,
     /// The connection broke while it ran, so its result is not known.
     Unknown,
@@ -86,10 +86,10 @@ pub enum EndingResult {
     /// The receiver of a message asks for a pause. For some hours, this does not count as a try for [`rscaler_model::Retry`].
     #[since(level::DELIVERIES, fields = 1)]
     Postponed {
-        /// The pause. 0 if the receiver names none.
+        /// The length of the pause. It is 0 if the receiver gives no length.
         seconds: u32,
     },
-    /// The first task of its step runs the Fabric script for this node, too. The task waits for that one, and gets its result.
+    /// The first task of the same step runs the Fabric script for this node, too. This task waits for the first task, and gets its result.
     #[since(level::FOLLOWERS)]
     Follows,
 }

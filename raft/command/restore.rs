@@ -8,11 +8,11 @@ use rscaler_model::{MIB, MachineSource, Name, Registration, Timestamp, stored};
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Comparison {
-    /// They don't differ, so the provider's clusters stop waiting.
+    /// The machines do not differ, so the provider's clusters stop waiting.
     Equal,
     /// Up to [`ProviderAnswer::DIFFERENCES_MAX`] differences, in the order in which they are applied.
     Differs(Vec<Difference>),
-    /// Why they can't be compared.
+    /// The machines can't be compared, for this reason.
     Failed(String),
 }
 
@@ -22,14 +22,13 @@ pub enum Comparison {
 pub struct ProviderAnswer {
     /// The provider that was asked.
     pub source: MachineSource,
-    /// The result.
     pub comparison: Comparison,
 }
 
 impl ProviderAnswer {
-    /// The most differences in one command.
+    /// One command may contain at most this many differences.
     pub const DIFFERENCES_MAX: usize = 20;
-    /// The largest encoded answer.
+    /// An encoded answer may have at most this many bytes.
     pub const BYTES_MAX: usize = MIB;
 }
 
@@ -49,25 +48,25 @@ pub enum Difference {
 #[stored(fields = 12)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct LaunchedMachine {
-    /// A free name, or that of the host that has its address already.
+    /// The name for the machine's host. It is an unused name, or the name of the host that already has the machine's address.
     pub node: Name,
     /// The cluster of its host.
     pub cluster: Name,
     /// The `deploy-node` action that gives its host an SSH profile, JVMs and labels.
     pub deploy: Name,
-    /// Its address.
+    /// The machine's address.
     pub hostname: String,
     /// The SSH port, if it is not that of the SSH profile.
     pub port: Option<u16>,
-    /// The provider's id.
+    /// The provider's id of the machine.
     pub instance: String,
-    /// The token of its order.
+    /// The token with which the machine was ordered.
     pub token: String,
-    /// Its kind and place.
+    /// Describes the machine's type and location.
     pub details: String,
     /// When it was started, if the provider reports that.
     pub started: Option<Timestamp>,
-    /// Where its profile registers it.
+    /// The load balancers with which the machine's profile registers it.
     pub registered: Vec<Registration>,
     /// The SSH keys that the provider shows for it.
     pub host_keys: Vec<String>,

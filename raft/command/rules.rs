@@ -1,4 +1,4 @@
-//! What peers have found by evaluating rules.
+//! The results that peers report after evaluating rules.
 
 use std::sync::Arc;
 
@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 pub struct Evaluation {
     /// A trigger with an expression, or a counter of type `record`.
     pub rule: (Kind, Name),
-    /// The uid and the version of that object. It is ignored if the object has changed since.
+    /// The uid and the version of the rule. The evaluation is ignored if the rule has changed since.
     pub version: (u64, u64),
-    /// The time for which the expression was evaluated. It is ignored if a later one was applied.
+    /// The time for which the expression was evaluated. The evaluation is ignored if a later one was already applied.
     pub at: Timestamp,
     /// Whether the expression could be evaluated.
     pub health: RuleHealth,
@@ -24,7 +24,7 @@ pub struct Evaluation {
 }
 
 impl Evaluation {
-    /// The most evaluations in one command, and the most alerts in all of them.
+    /// One command may contain at most this many evaluations, and at most this many alerts in all of them together.
     pub const ROWS_MAX: usize = 250;
     /// A command gets no more alerts once they have this many bytes.
     const BYTES_MAX: usize = 256 << 10;
@@ -57,18 +57,18 @@ impl Evaluation {
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum RuleHealth {
-    /// It has results, or it has none although there are series to look at.
+    /// The rule has results, or it has none although its selectors match series.
     Ok,
     /// The rule has no result, and none of its selectors matches a series. The string is the first selector.
     Unmatched(String),
-    /// It has failed for this reason. Its alerts stay as they are.
+    /// The evaluation has failed for this reason. The rule's alerts do not change.
     Failed(String),
-    /// It has seen only a part of its range, for this reason.
+    /// The evaluation has read only a part of its time range, for this reason.
     #[since(rscaler_model::level::INCIDENTS)]
     Partial(String),
 }
 
 impl RuleHealth {
-    /// The longest text.
+    /// The text in a `RuleHealth` may have at most this many bytes.
     pub const BYTES_MAX: usize = 512;
 }

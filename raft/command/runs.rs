@@ -49,11 +49,11 @@ pub enum What {
 pub struct StartJob {
     /// The name of the job.
     pub job: Name,
-    /// The cluster or node for a job whose steps leave them open.
+    /// The cluster or node on which the job runs, if its steps do not name one.
     pub scope: Scope,
     /// Values for the parameters of the job.
     pub with: Arguments,
-    /// The ref, the tags and check mode.
+    /// The Git ref, the tags and the check mode that the request has chosen.
     pub choices: JobChoices,
     /// Set if the job's webhook was called.
     pub delivery: Option<Delivery>,
@@ -66,12 +66,12 @@ pub struct Delivery {
     /// The ids of the events that the request reports, such as a push or each of several alerts. A request without a new id is a
     /// duplicate.
     pub ids: Vec<u128>,
-    /// For how long these are remembered.
+    /// How long the ids are remembered.
     pub kept_for: Duration,
 }
 
 impl Delivery {
-    /// The most ids of a request.
+    /// One request may have at most this many ids.
     pub const IDS_MAX: usize = 500;
 }
 
@@ -87,7 +87,7 @@ pub struct RetryRun {
     pub with: Arguments,
 }
 
-/// Times of a schedule that have come.
+/// The scheduled times of one schedule that are now due.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct DueTimes {
@@ -95,11 +95,11 @@ pub struct DueTimes {
     pub schedule: Name,
     /// The id and version of the object for which the times were computed.
     pub version: (u64, u64),
-    /// Oldest first; the newest [`rscaler_model::Schedule::WAITING_MAX`] if there are more.
+    /// The due times, oldest first. If more are due, only the newest [`rscaler_model::Schedule::WAITING_MAX`] are listed.
     pub times: Vec<Timestamp>,
 }
 
 impl DueTimes {
-    /// The most schedules in one command.
+    /// One command may report the due times of at most this many schedules.
     pub const SCHEDULES_MAX: usize = 100;
 }

@@ -1,4 +1,4 @@
-//! What the commands about machines and their clusters contain.
+//! The parts of the commands about machines and their clusters.
 
 use std::collections::BTreeMap;
 
@@ -13,16 +13,16 @@ use rscaler_model::{Measured, Name, Purpose, Sign, Timestamp, stored};
 pub enum RenewalChange {
     /// Begins to replace all present machines.
     Start {
-        /// How many at once.
+        /// How many machines are replaced at once.
         batch: u32,
     },
-    /// Removes no further old machine.
+    /// Pauses the renewal, so that it removes no further old machine.
     Pause,
     /// Continues after a pause.
     Resume,
-    /// Ends it. Machines that are not replaced yet stay.
+    /// Ends the renewal. Machines that are not replaced yet stay.
     Cancel,
-    /// Ends it, and replaces the machines that it has made.
+    /// Ends the renewal, and replaces the machines that it has launched.
     Undo,
 }
 
@@ -53,11 +53,11 @@ pub enum MachineState {
     Gone,
     /// It is stopped, or the provider finds that it does not work.
     Impaired,
-    /// This control plane has ordered it, but no longer knows it.
+    /// This control plane has ordered the machine, but no longer has a record of it.
     Orphaned,
     /// It was impaired and works again.
     Recovered,
-    /// It is a spot instance, and the provider has announced that it takes it back.
+    /// The machine is a spot instance, and the provider has announced that it will reclaim it.
     #[since(MACHINE_FACTS)]
     Interrupted,
     /// A load balancer has found it unhealthy for so long that it is to be replaced.
@@ -66,7 +66,7 @@ pub enum MachineState {
     /// It was unhealthy, and is healthy again.
     #[since(MACHINE_FACTS)]
     Healthy,
-    /// It has another address than its node.
+    /// The machine's address differs from the address of its node.
     #[since(MACHINE_FACTS)]
     Moved,
     /// The provider is going to retire it.
@@ -85,23 +85,23 @@ pub struct PolicyReadings {
     pub cluster: Name,
     /// Identifies the expressions that were evaluated.
     pub version: (u64, u64),
-    /// The time for which it was evaluated.
+    /// The time for which the expressions were evaluated.
     pub at: Timestamp,
-    /// One for each expression.
+    /// The results of each expression.
     pub results: BTreeMap<Purpose, Measured>,
-    /// For expressions without results: a metric of which they have found no series. Its name may be mistyped.
+    /// For each expression without results, names a metric for which it has found no series. The metric's name may be mistyped.
     pub unmatched: BTreeMap<Purpose, String>,
-    /// What the series behind each expression show of the nodes for which that matters. For a rule, these are the nodes that are not
-    /// measured, and `None` has the time of its samples.
+    /// Says for each expression how fresh the series of the relevant nodes are. For a scaling rule, it lists the nodes that are not
+    /// measured, and the key `None` holds the time of the rule's samples.
     #[since(ROTATION)]
     pub signs: BTreeMap<Purpose, BTreeMap<Option<Name>, Sign>>,
 }
 
 impl PolicyReadings {
-    /// The most results of one expression.
+    /// One expression may have at most this many results.
     pub const VALUES_MAX: usize = 20_000;
 
-    /// `None` if the node has no series that the expression reads.
+    /// Returns how fresh a node's series are for an expression. Returns `None` if the node has no series that the expression reads.
     pub fn sign(&self, purpose: Purpose, node: Option<&Name>) -> Option<Sign> {
         self.signs.get(&purpose)?.get(&node.cloned()).copied()
     }

@@ -19,10 +19,10 @@ pub enum EngineError {
 /// Why a command failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
-    /// It was refused when it was applied, or before it was proposed.
+    /// The command was refused when it was applied, or before it was proposed.
     #[error(transparent)]
     Rejected(#[from] Rejection),
-    /// It could not be committed, or it is not known whether it was.
+    /// The command could not be committed, or it is not known whether it was committed.
     #[error(transparent)]
     Engine(#[from] EngineError),
 }

@@ -48,7 +48,7 @@ pub fn advance_result(
     advance(phase, verdict, at, Duration::ZERO, hold)
 }
 
-/// Since when an alert's `for` is paused. Its last result counts for one `interval` of its trigger.
+/// Returns since when an alert's `for` timer is paused. The alert's last result stays valid for one `interval` of its trigger.
 pub fn paused_since(alert: &Alert, interval: Duration) -> Option<Timestamp> {
     alert.unmeasured_since.map(|measured| measured + interval).or(alert.passing_since)
 }
@@ -76,7 +76,7 @@ pub fn held(since: Timestamp, gaps: Duration, at: Timestamp) -> Duration {
     at.since(since).saturating_sub(gaps)
 }
 
-/// For how long there was no data between a sample from `last` and one from `at`: the time beyond three intervals.
+/// Returns how long there was no data between a sample at `last` and one at `at`. Only the time beyond three intervals counts.
 pub fn gap(last: Option<Timestamp>, at: Timestamp, interval: Duration) -> Duration {
     last.map_or(Duration::ZERO, |last| at.since(last).saturating_sub(interval * FRESH_INTERVALS))
 }

@@ -17,16 +17,16 @@ pub struct Cluster {
     pub elapsed: Elapsed,
     /// The plan carries this fingerprint as a premise, so that `apply` skips it if the cluster has changed since.
     pub fingerprint: [u8; 32],
-    /// Sorted by name. A machine that has no host yet is among them.
+    /// The hosts, sorted by name. The list includes machines that have no host yet.
     pub hosts: Vec<Host>,
     pub check: Option<HealthCheck>,
-    /// `None` also in a dry run, and until the cluster's inventory has been read.
+    /// The cluster's scaling policy. It is `None` if there is none, in a dry run, and until the cluster's inventory has been read.
     pub policy: Option<Policy>,
     pub balancers: Balancers,
     pub releases: Releases,
     /// Whether the hosts are still those of a restored backup.
     pub awaits_provider: bool,
-    /// Whether new readings confirm those hosts.
+    /// Whether new readings confirm the hosts of the restored backup.
     pub evidence: RestoreVerdict,
 }
 
@@ -40,9 +40,9 @@ impl Cluster {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RestoreVerdict {
     Insufficient,
-    /// The hosts work. But no balancer reports its servers, so a list may drop hosts that have joined since the backup.
+    /// The hosts work. But no balancer reports its servers, so sending the member list may drop hosts that have joined since the backup.
     HostsWork,
-    /// The hosts work, and a list would drop no others.
+    /// The hosts work, and sending the member list to the balancers would drop no other hosts.
     Complete,
 }
 
@@ -54,7 +54,7 @@ pub struct HealthCheck {
     pub is_enforced: bool,
     pub unhealthy_for: Duration,
     pub warm_up: Duration,
-    /// `None` if the last evaluation has failed or is too old.
+    /// When the check was last evaluated. It is `None` if the last evaluation has failed or is too old.
     pub evaluated_at: Option<Timestamp>,
 }
 
@@ -63,19 +63,19 @@ pub struct Policy {
     pub scaling: Arc<Scaling>,
     /// The lower bound that holds now.
     pub min: u32,
-    /// The policy's `max`, or a higher one that holds now.
+    /// The upper bound: the policy's `max`, or a higher bound that is in effect now.
     pub max: u32,
     pub replace_unreachable: Option<Duration>,
     /// A new machine that has not passed the renewal's health gate.
     pub renewal_waits_for: Option<Name>,
-    /// Filled only if a machine is marked or broken.
+    /// Set if the policy's pool has no free host. This is checked only if a machine is marked or broken.
     pub full_pool: Option<FullPool>,
     /// The most hosts that a rule asks for, whatever the bounds are. It is observed only while a listed host fails the health check.
     pub demand: Option<u32>,
     /// Whether a host that is no member stays listed, because a balancer fails or a restored cluster waits.
     /// The rules don't measure the load of that host.
     pub has_stale_list: bool,
-    /// Filled only if the cluster has more capacity than it wants.
+    /// The machines that may be removed. They are collected only if the cluster has more capacity than it wants.
     pub removable: Candidates,
 }
 
@@ -90,7 +90,7 @@ pub struct Host {
     pub name: Name,
     pub machine: Option<Arc<Machine>>,
     pub health: Health,
-    /// What the planner has stored for itself. `None` while an older peer prevents such records.
+    /// The record that the planner has stored about this host for its own use. It is `None` while an older peer prevents such records.
     pub record: Option<Vec<u8>>,
     pub verdict: Verdict,
     /// Whether the host is set up, unmarked, and counts towards the desired number.
@@ -133,7 +133,7 @@ impl Orders {
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Readings {
-    /// Whether the host is among the results of `unhealthy`.
+    /// Whether the health check's expression `unhealthy` returns this host.
     pub is_named: bool,
     /// How fresh the readings for the health check are.
     pub sign: Option<Sign>,
@@ -143,9 +143,9 @@ pub struct Readings {
     pub application_answers: bool,
     /// Whether any check shows that the host answers. Filled only if a host of the cluster is silent, or a machine fails.
     pub is_reached: bool,
-    /// Whether the second opinions of other peers agree that the machine is unreachable, or no other peer can try.
+    /// Whether the second opinions of other peers agree that the machine is unreachable, or no other peer can try to reach it.
     pub is_outage_confirmed: bool,
-    /// Filled only for a marked or broken host.
+    /// Whether the host counts as busy by the policy's `busy` expression. This is checked only for a marked or broken host.
     pub is_busy: bool,
 }
 
@@ -157,11 +157,11 @@ pub struct Progress {
     pub is_cancelled: bool,
     /// Whether the removal is still waiting for a failing balancer, and so can be cancelled.
     pub is_reversible: bool,
-    /// Filled only for a leaving machine.
+    /// Whether the machine is in a subnet that the cluster avoids. This is checked only for a leaving machine.
     pub is_in_avoided_subnet: bool,
-    /// Filled only for a machine that is not capacity.
+    /// Whether the machine has got a host from a pool. This is checked only for a machine that does not count as capacity.
     pub has_pool_host: bool,
-    /// When the provider announced that it takes the machine back.
+    /// When the provider announced that it will reclaim the machine.
     pub interrupted_at: Option<Timestamp>,
 }
 

@@ -12,7 +12,7 @@ pub const HOSTS_MAX: usize = 32;
 
 #[derive(Clone, Debug, Default)]
 pub struct Balancers {
-    /// For [`rscaler_model::balancers::BalancerChanges::version`].
+    /// The plan carries this value as [`rscaler_model::balancers::BalancerChanges::version`].
     pub version: [u8; 32],
     pub entries: Vec<Entry>,
     /// The first [`HOSTS_MAX`] hosts of the entries, beginning with the smallest targets.
@@ -31,11 +31,11 @@ pub struct Balancers {
 
 #[derive(Clone, Copy, Debug)]
 pub struct Inventory {
-    /// Whether a reading has ended, with or without success.
+    /// Whether a reading of the inventory has ended, with or without success.
     pub was_read: bool,
-    /// How many hosts its last answer has listed. 0 if that reading has failed.
+    /// How many hosts the inventory listed in its last answer. It is 0 if that reading has failed.
     pub listed: u32,
-    /// The hosts that are out of service until their SSH keys have shown which machines they are, which should be soon.
+    /// The number of hosts that are out of service until their SSH keys have shown which machines they are. This should happen soon.
     pub unidentified: usize,
 }
 
@@ -47,7 +47,7 @@ pub struct Entry {
     pub content: [u8; 32],
     /// The hosts of its target, each with a digest of its identity and address.
     pub hosts: BTreeMap<Name, [u8; 32]>,
-    /// By host, if a counter reads the balancer.
+    /// The servers that each balancer host reports, if a counter reads the balancer.
     pub readings: BTreeMap<Name, ServerReading>,
 }
 
@@ -62,7 +62,7 @@ pub struct ServerReading {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Handover {
     Running,
-    /// It succeeded with the present members and entries.
+    /// That run succeeded with the present members and entries.
     Current,
     Outdated,
 }

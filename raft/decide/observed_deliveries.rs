@@ -1,4 +1,4 @@
-//! What a receiver has not accepted yet. This is the input of the planner for deliveries.
+//! The messages that a receiver has not accepted yet. This is the input of the planner for deliveries.
 
 use std::time::Duration;
 
@@ -12,11 +12,11 @@ pub const LATE: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug, Default)]
 pub struct Receiver {
-    /// True for programs, which may act on each firing and recovery.
+    /// Whether the receiver must get every message. This is true for programs, which may act on each firing and recovery.
     pub needs_each_message: bool,
     /// Whether a person has chosen the pauses between attempts.
     pub has_own_retry: bool,
-    /// `None` if it has accepted the last attempt.
+    /// The receiver's present outage. It is `None` if the receiver has accepted the last attempt.
     pub outage: Option<Outage>,
     /// Whether the receiver has asked for a pause, and that pause is not over yet.
     pub is_busy: bool,
@@ -35,7 +35,7 @@ pub struct Outage {
 pub enum Content {
     Firing,
     Recovery,
-    /// A failed run, or one that waits for approval. No later message replaces it.
+    /// The message reports a failed run, or a run that waits for approval. No later message replaces it.
     Event,
 }
 
@@ -44,15 +44,15 @@ pub struct QueuedMessage {
     pub run: RunId,
     pub content: Content,
     pub age: Duration,
-    /// Whether it reports open incidents or approvals, and all of them have ended since.
+    /// Whether the message reports open incidents or approvals, and all of them have ended since.
     pub is_over: bool,
     /// Whether a later message of its thread is queued or unsent.
     pub is_replaced: bool,
-    /// If it is muted, acknowledged or explained by another alert: that reason, in words.
+    /// The reason for not sending the message, if it is muted, acknowledged or explained by another alert.
     pub objection: Option<String>,
     /// Whether the action was edited after the run began. A run keeps the action that it began with.
     pub is_action_edited: bool,
-    /// Whether no peer has the `peer_labels` of that action, while one has those of the present action.
+    /// Whether no peer has the `peer_labels` of the action as it was when the run began, but some peer has those of the present action.
     pub is_stranded: bool,
     /// Whether a peer is sending it now.
     pub is_in_flight: bool,
@@ -65,8 +65,8 @@ pub struct QueuedMessage {
 pub struct UnsentThread {
     pub id: ThreadId,
     pub content: Content,
-    /// Whether a plan has asked for its run. The run begins as soon as one of its alerts fires and is not muted.
+    /// Whether a plan has requested a run for this thread. The run begins as soon as one of the thread's alerts fires and is not muted.
     pub is_requested: bool,
-    /// The time since it became unsent, or was requested.
+    /// The time since the thread became unsent, or since its run was requested.
     pub age: Duration,
 }

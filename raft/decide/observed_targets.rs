@@ -7,18 +7,18 @@ use rscaler_model::{Balancer, Name, Registration};
 pub struct Host {
     pub name: Name,
     pub instance: String,
-    /// Whether rscaler has launched it. Then it is in no Auto Scaling group.
+    /// Whether rscaler has launched the host's machine. Such a machine is in no Auto Scaling group.
     pub is_machine: bool,
     /// The key and the value of the EC2 tag that its cluster follows.
     pub followed_tag: Option<(String, String)>,
     pub want: Want,
-    /// The result of the last round.
+    /// The state of the host's registration after the planner's last round.
     pub attachment: Attachment,
     pub memberships: Vec<Membership>,
 }
 
 impl Host {
-    /// Whether the last round has left nothing to do for it.
+    /// Whether the planner's last round has left nothing to do for this host.
     pub fn is_settled(&self) -> bool {
         match self.want {
             Want::Unchanged => true,
@@ -34,10 +34,10 @@ pub enum Want {
     Serving,
     /// A person has cordoned the host, so it is taken out even if no other host serves.
     Cordoned,
-    /// It is out for a job or a release.
+    /// The host is out of service for a job or a release.
     Drained,
     Unhealthy,
-    /// rscaler neither adds it nor takes it out.
+    /// rscaler neither registers nor deregisters the host.
     Unchanged,
 }
 
@@ -51,7 +51,7 @@ impl Want {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Membership {
     pub balancer: Balancer,
-    /// The instance id or the address under which it is registered, if that is stored.
+    /// The instance id or the address under which the host is registered, if that is stored.
     pub target: Option<String>,
     pub source: Source,
 }

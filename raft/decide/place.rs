@@ -7,21 +7,21 @@ use rscaler_model::PeerId;
 pub struct Candidate {
     /// The id that is returned if this candidate is chosen.
     pub peer: PeerId,
-    /// How many tasks it has.
+    /// How many tasks the peer has.
     pub tasks: u32,
-    /// How many tasks it takes at once.
+    /// How many tasks the peer may have at once.
     pub tasks_max: u32,
 }
 
 impl Candidate {
-    /// Whether it takes one more task.
+    /// Whether the peer has room for one more task.
     pub fn has_room(&self) -> bool {
         self.tasks < self.tasks_max
     }
 }
 
-/// The peer that gets a task. If `home` has room, this is the one, since it has the connection to the node. Otherwise it is
-/// the peer with the most room in proportion; if there are several, the one with the smallest id. `None` if all are full.
+/// Chooses the peer that gets a task. It chooses `home` if that peer has room, because `home` has the connection to the node. Otherwise it
+/// chooses the peer with the largest share of free room, and among equals the one with the smallest id. Returns `None` if all are full.
 pub fn choose(candidates: &[Candidate], home: Option<PeerId>) -> Option<PeerId> {
     let free = candidates.iter().filter(|c| c.has_room());
     if let Some(home) = free.clone().find(|c| Some(c.peer) == home) {

@@ -16,13 +16,13 @@ use rscaler_model::{Evidence, Name, SeriesId, SeriesKey, Timestamp, Trigger, Wat
 
 /// How many samples of a series are kept for evidence.
 const HISTORY_MAX: usize = 512;
-/// The most firings in one result.
+/// One result lists at most this many firings.
 pub const FIRINGS_MAX: usize = 1000;
 
 /// A firing that would have happened.
 #[derive(Clone, PartialEq, Debug)]
 pub struct WouldHaveFired {
-    /// When, by the time of the samples.
+    /// When the trigger would have fired, by the time of the samples.
     pub at: Timestamp,
     /// The node whose series fired; `None` if the cluster did.
     pub node: Option<Name>,
@@ -42,11 +42,11 @@ pub struct Stay {
     pub node: Name,
     /// The node in the keys of its series: its name, or its [`rscaler_model::FormerNode::place`].
     pub place: String,
-    /// When it came.
+    /// When the host joined the cluster.
     pub joined: Timestamp,
-    /// When it left, unless it is still there.
+    /// When the host left the cluster. It is `None` if the host is still there.
     pub left: Option<Timestamp>,
-    /// The counters that were not measured on it. No data is missing there.
+    /// The counters that were not measured on the host. Their lack of samples does not count as missing data.
     pub unmeasured: BTreeSet<Name>,
 }
 
@@ -93,7 +93,7 @@ where
     replay_stays(trigger, series, &stays, from, to)
 }
 
-/// Like [`replay`], for nodes that come and go. The stays of one name must be in the order of their time.
+/// Evaluates a trigger like [`replay`], but nodes may join and leave the cluster. The stays of one name must be in chronological order.
 pub fn replay_stays<S>(
     trigger: &Trigger,
     series: impl IntoIterator<Item = Stored<S>>,
@@ -110,7 +110,7 @@ where
         intervals.insert(Arc::clone(&key.counter), interval);
         sources.push((key, samples.into_iter().filter(move |s| s.at >= from && s.at <= to)));
     }
-    // Series get their ids in a fixed order.
+    // Sort the series, so that they always get their ids in the same order.
     sources.sort_by(|(left, _), (right, _)| left.cmp(right));
     let interval =
         |counter: &Name| intervals.get(counter.as_str()).copied().unwrap_or(Duration::from_secs(10));
@@ -122,7 +122,7 @@ where
     for (position, (key, samples)) in sources.iter_mut().enumerate() {
         let id = SeriesId(u32::try_from(position).unwrap_or(u32::MAX));
         if let Some(first) = samples.next() {
-            // A series of the whole cluster is there all the time.
+            // A series of the whole cluster is watched from the start. The series of a host are added when the host joins.
             if !watch.add_series(id, &Arc::new(key.clone()), None) {
                 fleet.add_series(id, key, first.at);
             }
@@ -145,7 +145,7 @@ where
         {
             heap.push(Reverse((next.at, id, Bits(next.value))));
         }
-        // A replay stores no rows.
+        // Discard the changed rows, because a replay stores nothing.
         watch.drain_changes();
         if verdict.firings.len() >= FIRINGS_MAX && verdict.open.is_empty() {
             break;
@@ -157,12 +157,13 @@ where
     verdict.firings
 }
 
-/// The clock that records when nodes come and go moves only with ticks, so a node's last samples can be this much later.
+/// A node stays in the replay this long after it left. Its last samples can be this much later than that time, because the clock that
+/// records when nodes join and leave advances only with ticks.
 const LAST_SAMPLES: Duration = Duration::from_secs(1);
 
-/// Puts nodes into the watch and takes them out, as it happened.
+/// Adds nodes to the watch and removes them, at the times when they joined and left the cluster.
 struct Fleet<'a> {
-    /// The stays of each name that the watch has not had yet.
+    /// For each host name, the stays that have not begun yet in the replay.
     coming: BTreeMap<&'a Name, VecDeque<&'a Stay>>,
     /// When the next change of each name is due, and the stay that begins then; `None` if the node leaves.
     due: BTreeMap<(Timestamp, &'a Name), Option<&'a Stay>>,
@@ -211,7 +212,7 @@ impl<'a> Fleet<'a> {
                 self.due.extend(stay.left.map(|left| ((left + LAST_SAMPLES, node), None)));
             } else {
                 watch.remove_node(node, past.wall, &mut out);
-                // The watch drops the alarm of a node that is gone, and reports no recovery.
+                // Record the recovery here, because the watch drops the alarm of a removed node without reporting one.
                 out.push(TriggerEvent::Recovered { unit: Some(node.clone()), at: past.wall });
                 self.expect(node);
             }

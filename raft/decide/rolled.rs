@@ -36,7 +36,7 @@ impl Kept {
             while greatest.next_if(|(time, _)| *time < at).is_some() {}
             let greatest = greatest.next_if(|(time, _)| *time == at).map_or(least, |(_, value)| *value);
             match kept.last_mut() {
-                // The values of one period may come in parts.
+                // Merge entries with the same time, because the values of one period may come in several parts.
                 Some(last) if last.at == at => {
                     last.least = last.least.min(least);
                     last.greatest = last.greatest.max(greatest);
@@ -63,7 +63,7 @@ pub fn replay_kept(
     replay_kept_stays(trigger, series, &stays, rolled_up, from, to)
 }
 
-/// Like [`replay_kept`], for nodes that come and go.
+/// Evaluates a trigger like [`replay_kept`], but nodes may join and leave the cluster.
 pub fn replay_kept_stays(
     trigger: &Trigger,
     series: &[(SeriesKey, Duration, Vec<Kept>)],
@@ -94,7 +94,7 @@ pub fn replay_kept_stays(
 enum Proof {
     Least,
     Greatest,
-    /// Only if both values are the same.
+    /// The period proves the condition only if its minimum and its maximum are equal.
     Both,
 }
 

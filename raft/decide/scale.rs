@@ -26,9 +26,9 @@ use rscaler_model::{
 /// How much load a target allows its nodes, in multiples of the target.
 #[derive(Clone, Copy)]
 struct Tolerance {
-    /// Above this, it wants more nodes.
+    /// Above this load, the target wants more nodes.
     grow_above: f64,
-    /// It then wants as many as bring the load down to this.
+    /// When the target wants more nodes, it wants enough to bring the load down to this value.
     grow_to: f64,
     /// The target accepts fewer hosts if their load would be at most this.
     shrink_to: f64,
@@ -54,7 +54,7 @@ const SATURATED_FACTOR: f64 = 2.0;
 pub struct Situation<'a> {
     /// The policy.
     pub policy: &'a ScalingPolicy,
-    /// What was decided before.
+    /// The stored results of earlier decisions.
     pub row: &'a Scaling,
     /// The replicated wall clock.
     pub now: Timestamp,
@@ -68,20 +68,20 @@ pub struct Situation<'a> {
     pub readings: Vec<Option<f64>>,
     /// When the oldest sample behind each reading was taken, as far as that is known.
     pub sampled: Vec<Option<Timestamp>>,
-    /// How many nodes that warm up have taken their share of the load for long enough that the readings show it.
+    /// How many nodes are still warming up, but have had their share of the load for so long that the readings show it.
     pub sharing: u32,
 }
 
 /// Why the cluster does not change as its rules want.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Held {
-    /// It may grow again at this time.
+    /// The cluster may grow again at this time.
     GrowsAt(Timestamp),
-    /// It shrinks at this time, if the rules want the same until then.
+    /// The cluster shrinks at this time, if the rules want the same until then.
     ShrinksAt(Timestamp),
-    /// It has the fewest nodes that it may have.
+    /// The cluster is at its minimum size.
     Min(u32),
-    /// It has the most nodes that it may have.
+    /// The cluster is at its maximum size.
     Max(u32),
     /// This rule has no data.
     NoData(usize),
@@ -91,7 +91,7 @@ pub enum Held {
     Fixed,
 }
 
-/// Why the number changes.
+/// Why the desired number of nodes changes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reason {
     /// This rule wants it.
@@ -102,26 +102,26 @@ pub enum Reason {
     Bounds,
 }
 
-/// A decision.
+/// The result of one scaling decision.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Verdict {
     /// How many nodes the cluster should have.
     pub desired: u32,
-    /// Why, if that is another number than before.
+    /// Why the desired number has changed, if it has.
     pub reason: Option<Reason>,
     /// What holds a change back.
     pub held: Option<Held>,
     /// How many nodes each rule wants.
     pub wants: Vec<Want>,
-    /// The next [`Scaling::holding`].
+    /// The new value to store in [`Scaling::holding`].
     pub holding: Vec<Option<Timestamp>>,
-    /// The next [`Scaling::low`].
+    /// The new value to store in [`Scaling::low`].
     pub low: Option<(Timestamp, u32)>,
     /// The most nodes that a target wants, for [`Scaling::demand`].
     pub needed: Option<u32>,
 }
 
-/// The fewest and the most nodes, as the policy and its last schedule say, unless a person holds the size.
+/// Returns the minimum and maximum number of nodes. The policy and its last schedule set them, unless a person holds the size.
 pub fn bounds(policy: &ScalingPolicy, row: &Scaling) -> (u32, u32) {
     if let Some((nodes, _)) = row.hold {
         return (nodes, nodes);
@@ -161,7 +161,7 @@ fn observe_rule(situation: &Situation<'_>, at: usize, known: Option<Load>, level
     let Some(value) = load_of(situation, at, nodes.max(1)) else { return known };
     let reading = LoadReading {
         value: value * factor,
-        // Nodes that warm up take a part of the load, and their samples don't count yet.
+        // The reading is partial while nodes warm up, because they take a part of the load and their samples do not count yet.
         is_partial: is_changing,
         is_saturated,
         sampled: situation.sampled.get(at).copied().flatten(),
@@ -251,7 +251,7 @@ impl Verdict {
             || self.needed.is_some_and(|nodes| row.demand.is_peak(now, nodes))
     }
 
-    /// Stores what later decisions need to know of this one.
+    /// Stores the parts of this decision that later decisions need.
     pub fn remember(&self, row: &mut Scaling, now: Timestamp) {
         row.holding.clone_from(&self.holding);
         row.low = self.low;
@@ -268,7 +268,7 @@ impl Verdict {
             .collect()
     }
 
-    /// The record for people, if the number of nodes changes.
+    /// Returns the record of this decision that is shown to people, if the number of nodes changes.
     pub fn decision(&self, situation: &Situation<'_>) -> Option<ScalingDecision> {
         let mut reason = explain(situation, self.reason?);
         let wanted = self.wants.iter().filter_map(|want| want.nodes()).max();
@@ -312,7 +312,8 @@ impl Verdict {
 
     fn shrink(&mut self, to: u32, now: Timestamp, situation: &Situation<'_>) {
         let Situation { policy, row, .. } = situation;
-        // If there is only one rule, its condition has held for a while already. Others may have objected until now.
+        // If only one rule measures anything, `cooldown_in` counts from when its condition began to hold. With several rules it counts
+        // from now, because the others may have objected until now.
         let steps = self.holding.iter().zip(&policy.rules).filter(|(_, rule)| removes(rule));
         let is_alone = policy.rules.iter().filter(|rule| rule.measure().is_some()).count() == 1;
         let since = if is_alone { steps.filter_map(|(since, _)| *since).min().unwrap_or(now) } else { now };
@@ -373,7 +374,7 @@ fn holding(situation: &Situation<'_>) -> Vec<Option<Timestamp>> {
     situation.policy.rules.iter().enumerate().map(|(at, rule)| holds_since(situation, at, rule)).collect()
 }
 
-/// `None` if the rule at the position `at` is not a step, or if its condition does not hold.
+/// Returns since when the condition of the step rule at position `at` holds. Returns `None` for other rules, or if it does not hold.
 fn holds_since(situation: &Situation<'_>, at: usize, rule: &ScalingRule) -> Option<Timestamp> {
     let Situation { row, now, readings, .. } = situation;
     let ScalingRule::Step { op, threshold, .. } = rule else { return None };
@@ -400,7 +401,7 @@ fn for_target(situation: &Situation<'_>, value: f64, load: Option<Load>) -> u32 
     needed(expected.max(kept), desired, NARROW)
 }
 
-/// What a rule wants, unless it is a target with data.
+/// Returns how many nodes a rule wants. It is not used for a target rule that has data.
 fn want(situation: &Situation<'_>, at: usize, holding: Option<Timestamp>) -> Want {
     let Situation { policy, row, now, is_changing, readings, .. } = situation;
     let rule = &policy.rules[at];
@@ -417,7 +418,8 @@ fn want(situation: &Situation<'_>, at: usize, holding: Option<Timestamp>) -> Wan
             let Some(since) = holding else { return Want::Nothing };
             let is_due = now.since(since) >= *hold && !is_changing;
             match change {
-                // As long as it asks for more, or is about to, the cluster must not shrink.
+                // While this step asks for more nodes, or is about to, it wants at least the present number, so that the cluster does not
+                // shrink.
                 ScalingChange::Add(more) => {
                     Want::Nodes(desired.saturating_add(if is_due { *more } else { 0 }))
                 }
@@ -440,8 +442,8 @@ fn part(nodes: u32, percent: u32) -> u32 {
     u32::try_from(part).unwrap_or(u32::MAX).max(1)
 }
 
-/// How many nodes are needed for `load`, in units of what one node should have. If it is near what `desired` nodes can take, that
-/// is `desired`.
+/// Returns how many nodes are needed for `load`, where a load of 1 is the target for one node. Returns `desired` if the load is within the
+/// tolerance of what that many nodes can take.
 fn needed(load: f64, desired: u32, tolerance: Tolerance) -> u32 {
     // The casts saturate at 0 and at `u32::MAX`.
     if load > f64::from(desired) * tolerance.grow_above {
@@ -450,7 +452,7 @@ fn needed(load: f64, desired: u32, tolerance: Tolerance) -> u32 {
     ((load / tolerance.shrink_to).ceil() as u32).min(desired)
 }
 
-/// A rule in a few words.
+/// Describes a rule in a few words.
 fn title(rule: &ScalingRule) -> String {
     match rule {
         ScalingRule::Target { measure, value } => format!("{} near {value}", measure_title(measure)),

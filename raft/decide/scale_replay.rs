@@ -33,7 +33,7 @@ pub struct Past {
 pub struct Replayed {
     /// The decisions, oldest first.
     pub decisions: Vec<ScalingDecision>,
-    /// How long its nodes would have run altogether, in ms.
+    /// The total running time of the hosts that the policy would have had, in ms.
     pub node_ms: i64,
     /// The total running time of the hosts that the cluster really had, in ms.
     pub real_node_ms: i64,
@@ -53,18 +53,18 @@ pub fn replay(policy: &ScalingPolicy, past: &[Past]) -> Replayed {
 /// For how long the nodes had more load than a target allows, in ms.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Shortage {
-    /// With the nodes that the policy would have had.
+    /// The duration with the hosts that the policy would have had.
     pub ms: i64,
     /// The duration with the hosts that the cluster really had.
     pub real_ms: i64,
 }
 
-/// A cluster that follows a policy through the past, one time after the other.
+/// Simulates a cluster that follows a policy, one past measurement after another.
 pub struct Simulation {
     policy: ScalingPolicy,
     row: Scaling,
     loads: Vec<Option<Load>>,
-    /// When each new node takes its share, until it is warm. The newest is last.
+    /// For each new node that is not warm yet, the time at which it takes its share of the load. The newest node is last.
     new: VecDeque<Timestamp>,
     last: Option<Moment>,
     done: Replayed,
@@ -86,12 +86,12 @@ impl Simulation {
         Simulation { policy, row, loads, new, last: None, done, shortage }
     }
 
-    /// Takes the bounds of the schedules at these positions.
+    /// Sets the bounds from the schedule rules at these positions.
     pub fn set_bounds(&mut self, rules: &[usize]) {
         scale::set_bounds(&self.policy, &mut self.row, rules);
     }
 
-    /// Goes on to a later time. Returns how many nodes the cluster has from then on.
+    /// Advances the simulation to a later time. Returns how many nodes the cluster has from then on.
     pub fn step(&mut self, now: &Past) -> u32 {
         self.count_until(now);
         if !now.due.is_empty() {

@@ -12,9 +12,9 @@ pub struct Candidate {
     pub host: Name,
     /// The machine with the worst verdict leaves first, regardless of its zone.
     pub verdict: Verdict,
-    /// If the machine is on demand: how many such machines its profile wants to keep.
+    /// Set if the machine is an on-demand instance. It is the number of on-demand machines that its profile wants to keep.
     pub on_demand_base: Option<u32>,
-    /// A position in [`Candidates::zone_sizes`].
+    /// The machine's zone, as an index into [`Candidates::zone_sizes`].
     pub zone: Option<usize>,
     /// The value by which the action's `choose` sorts. The lowest leaves first.
     pub preference: f64,
@@ -25,11 +25,11 @@ pub struct Candidate {
 /// Yields the machines in the order in which they leave. Each step reads all machines once.
 #[derive(Clone, Debug, Default)]
 pub struct Candidates {
-    /// In any order.
+    /// The machines that may leave, in any order.
     pub machines: Vec<Candidate>,
     /// How many machines stay in each zone.
     pub zone_sizes: Vec<u32>,
-    /// How many machines in service are on demand.
+    /// How many machines in service are on-demand instances.
     pub on_demand: u32,
 }
 

@@ -26,7 +26,7 @@ pub enum Measure {
     Mean {
         /// The sum of the values, added in series order.
         sum: f64,
-        /// How many there are; not zero.
+        /// The number of values. It is never zero.
         count: u32,
     },
 }

@@ -25,7 +25,8 @@ pub fn aside<T>(work: impl FnOnce() -> T) -> T {
     }
 }
 
-/// Takes a lock that a long entry may hold. `try_for` waits for the given time at most, and `wait` for as long as it takes.
+/// Takes a lock that may be held while a slow log entry is applied. `try_for` waits at most for the given time, and `wait` waits without a
+/// limit.
 pub fn lock<G>(try_for: impl FnOnce(Duration) -> Option<G>, wait: impl FnOnce() -> G) -> G {
     if IS_URGENT.get() { try_for(SHORT_WAIT).unwrap_or_else(|| aside(wait)) } else { wait() }
 }

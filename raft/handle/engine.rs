@@ -1,4 +1,4 @@
-//! What a [`Handle`](super::Handle) needs from whatever replicates the log.
+//! The interface that a [`Handle`](super::Handle) needs from the component that replicates the log.
 
 use std::sync::Arc;
 
@@ -84,7 +84,7 @@ pub struct Member {
     pub addr: String,
     /// True for a voter, false for a learner.
     pub voter: bool,
-    /// Whether its vote may be needed for a majority. Also true while it is being promoted or demoted.
+    /// Whether the member's vote may be needed for a majority. This is also true while it is being promoted or demoted.
     pub is_counted: bool,
     /// Whether it has answered in the last seconds.
     pub answers: bool,

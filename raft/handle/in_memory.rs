@@ -27,7 +27,7 @@ pub struct InMemoryEngine {
     leadership: watch::Sender<Leadership>,
 }
 
-/// Contains no blocks. Samples stay in memory.
+/// A block source without blocks, because the samples stay in memory.
 struct NoBlocks;
 
 impl BlockSource for NoBlocks {
@@ -45,7 +45,7 @@ impl InMemoryEngine {
         handle
     }
 
-    /// The same with the rules of the oldest logs, until a command raises the level.
+    /// Starts a control plane at the first feature level, so it follows the rules of the oldest logs until a command raises the level.
     pub async fn start_at_first_level() -> Handle {
         let replica = SharedState::new(State::new(), 0);
         let local = PeerId(1);

@@ -131,7 +131,7 @@ impl Handle {
                 let command = proposal.command.clone().packed();
                 let packed = Proposal { request: proposal.request, origin: proposal.origin.clone(), command };
                 match propose(encode(packed)?).await? {
-                    // The leader already knows of an older peer.
+                    // The leader refuses the packed form if it already knows of an older peer. The command is then proposed unpacked.
                     Err(refused) if refused.kind == RejectionKind::Conflict => {}
                     outcome => return Ok(outcome?),
                 }
@@ -139,7 +139,7 @@ impl Handle {
             let Command::Collected(Collected { samples, checks }) = proposal.command else {
                 return Ok(propose(encode(proposal)?).await??);
             };
-            // An older peer knows only commands for one node.
+            // Split the readings into one command for each node, because an older peer knows only such commands.
             let rows: u32 = samples.iter().map(|batch| batch.rows.len() as u32).sum();
             let commands =
                 samples.into_iter().map(Command::Samples).chain(checks.into_iter().map(Command::Checks));
@@ -262,7 +262,7 @@ impl Handle {
         self.engine.ask(peer, question, Instant::now() + timeout).await
     }
 
-    /// Sets what answers the questions of other peers. Only the first call has an effect.
+    /// Sets the handler that answers the questions of other peers. Only the first call has an effect.
     pub fn answer_with(&self, answerer: Arc<dyn Answerer>) {
         self.engine.answer_with(answerer);
     }

@@ -33,7 +33,7 @@ pub struct SharedState {
     state: Erased<RwLock<State>>,
     applied: watch::Sender<u64>,
     committed: broadcast::Sender<Committed>,
-    /// Only the batches that may change which work peers have.
+    /// Publishes only the batches that may change which work the peers have.
     work: broadcast::Sender<Committed>,
     storage_behind: AtomicBool,
     series: AtomicUsize,
@@ -101,8 +101,8 @@ impl SharedState {
         read_state(&lock(|time| self.state.try_read_for(time), || self.state.read()))
     }
 
-    /// For the storage layer, which takes changed rows and confirms blocks of samples. `work` must not change anything that
-    /// applying an entry depends on.
+    /// Gives the storage layer mutable access, so that it can take changed rows and confirm blocks of samples. `work` must not change
+    /// anything that applying an entry depends on.
     pub fn with_state_mut<T>(&self, work: impl FnOnce(&mut State) -> T) -> T {
         work(&mut lock(|time| self.state.try_write_for(time), || self.state.write()))
     }
@@ -151,8 +151,8 @@ impl SharedState {
         self.committed.subscribe()
     }
 
-    /// Like [`SharedState::subscribe`], but only batches that may change which work peers have ([`Notice::is_of_work`]).
-    /// There are thousands of others, and each would wake the subscriber.
+    /// Subscribes like [`SharedState::subscribe`], but only to batches that may change which work peers have ([`Notice::is_of_work`]).
+    /// There are thousands of other batches, and each would wake the subscriber.
     pub fn subscribe_to_work(&self) -> broadcast::Receiver<Committed> {
         self.work.subscribe()
     }

@@ -17,14 +17,15 @@ pub struct Labels(Arc<str>);
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct LabelsRef<'a>(&'a str);
 
-/// Characters skip the numbers of the surrogates.
+/// A length is stored as a `char`, which can't have these values. So the encoding of lengths skips this range.
 const SURROGATES: std::ops::Range<usize> = 0xD800..0xE000;
 
 impl Labels {
-    /// The longest name or value, in bytes. Longer ones are cut, so whoever takes them from outside refuses them first.
+    /// A name or value may have at most this many bytes. Longer ones are truncated, so code that accepts external labels must refuse them
+    /// first.
     pub const TEXT_BYTES_MAX: usize = 1 << 20;
 
-    /// Labels from pairs in any order. Of equal names the last counts, and an empty value leaves the label out.
+    /// Builds labels from pairs in any order. If a name occurs twice, the last value counts. A label with an empty value is left out.
     pub fn new<'a>(pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Labels {
         let mut packed = String::new();
         Labels::pack(&mut pairs.into_iter().collect::<Vec<_>>(), &mut packed);
@@ -50,12 +51,12 @@ impl Labels {
         }
     }
 
-    /// Those of `self`, and one more that replaces any of its name.
+    /// Returns a copy with one more label, which replaces an existing label of the same name.
     pub fn with(&self, name: &str, value: &str) -> Labels {
         Labels::new(self.iter().chain([(name, value)]))
     }
 
-    /// Only those whose names `keep` accepts.
+    /// Returns a copy with only the labels whose names `keep` accepts.
     pub fn filter(&self, mut keep: impl FnMut(&str) -> bool) -> Labels {
         let mut packed = String::with_capacity(self.0.len());
         for (name, value) in self.iter().filter(|(name, _)| keep(name)) {
@@ -80,7 +81,8 @@ impl Labels {
         Iter(&self.0)
     }
 
-    /// The name of the metric and the other labels, if the name comes first. It does unless a label begins with a capital.
+    /// Returns the name of the metric and the other labels, if the name sorts first. It sorts first unless a label's name begins with a
+    /// capital letter.
     pub fn split_name(&self) -> Option<(&str, LabelsRef<'_>)> {
         let mut iter = self.iter();
         iter.next().filter(|(name, _)| *name == NAME).map(|(_, metric)| (metric, LabelsRef(iter.0)))
@@ -96,7 +98,6 @@ impl Labels {
         &self.0
     }
 
-    /// The same, borrowed.
     pub fn borrowed(&self) -> LabelsRef<'_> {
         LabelsRef(&self.0)
     }
@@ -188,7 +189,7 @@ impl PartialOrd for Labels {
     }
 }
 
-/// As a selector of PromQL: `up{job="linux"}`.
+/// Formats the labels as a PromQL selector, such as `up{job="linux"}`.
 impl fmt::Display for Labels {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let metric = self.name();

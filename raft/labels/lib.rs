@@ -23,10 +23,10 @@ pub fn is_stale(value: f64) -> bool {
 pub struct Metadata {
     /// The name of the family.
     pub metric: String,
-    /// Such as `counter`, `gauge`, `histogram` or `unknown`.
+    /// The metric's type, such as `counter`, `gauge`, `histogram` or `unknown`.
     pub kind: String,
     /// What it measures.
     pub help: String,
-    /// Such as `seconds`. Mostly empty.
+    /// The metric's unit, such as `seconds`. It is usually empty.
     pub unit: String,
 }

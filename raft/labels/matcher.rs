@@ -2,7 +2,7 @@
 
 use regex::{Regex, RegexBuilder};
 
-/// The most memory of a compiled pattern, in bytes. Enough for the names of some thousand hosts.
+/// A compiled pattern may use at most this many bytes of memory. That is enough for the names of a few thousand hosts.
 const PATTERN_BYTES_MAX: usize = 8 << 20;
 
 /// How a [`Matcher`] compares.
@@ -36,7 +36,7 @@ impl Matcher {
     /// A condition on the label `name`.
     ///
     /// # Errors
-    /// If `op` takes a pattern, and `value` is none.
+    /// If `op` takes a pattern, and `value` is not a valid pattern.
     pub fn new(name: &str, op: MatchOp, value: &str) -> Result<Matcher, BadPattern> {
         let is_pattern = matches!(op, MatchOp::Matches | MatchOp::DoesNotMatch)
             && value.contains(|c| r"\.+*?()|[]{}^$".contains(c));
@@ -54,7 +54,6 @@ impl Matcher {
         &self.name
     }
 
-    /// How it compares.
     pub fn op(&self) -> MatchOp {
         self.op
     }
@@ -64,7 +63,7 @@ impl Matcher {
         &self.value
     }
 
-    /// The only value that it accepts, if it is that simple.
+    /// Returns the only value that the matcher accepts, if it compares with a plain text and needs no regular expression.
     pub fn exact(&self) -> Option<&str> {
         (self.regex.is_none() && matches!(self.op, MatchOp::Equal | MatchOp::Matches)).then_some(&self.value)
     }
@@ -80,7 +79,7 @@ impl Matcher {
 /// too.
 ///
 /// # Errors
-/// If it is no regular expression, or too large.
+/// If the pattern is not a regular expression, or is too large.
 pub fn anchored(pattern: &str) -> Result<Regex, BadPattern> {
     compile(pattern, true)
 }
@@ -88,19 +87,19 @@ pub fn anchored(pattern: &str) -> Result<Regex, BadPattern> {
 /// Compiles a pattern in the syntax of Go that may match anywhere in a text.
 ///
 /// # Errors
-/// As [`anchored`].
+/// If the pattern is invalid or too large, as for [`anchored`].
 pub fn unanchored(pattern: &str) -> Result<Regex, BadPattern> {
     compile(pattern, false)
 }
 
 fn compile(pattern: &str, is_anchored: bool) -> Result<Regex, BadPattern> {
-    // A short pattern has no good reason to be large, and a query may have many.
+    // The limit grows with the pattern's length, because a short pattern should not need much memory and a query may have many patterns.
     let size_limit = PATTERN_BYTES_MAX.min((1 << 20) + 256 * pattern.len());
     let translated = translate(pattern).map_err(|why| BadPattern(why.to_string()))?;
     let whole = if is_anchored { format!("^(?:{translated})$") } else { translated };
     RegexBuilder::new(&whole).size_limit(size_limit).dot_matches_new_line(is_anchored).build().map_err(
         |error| {
-            // The lines before the last show the translated pattern.
+            // Keep only the last line of the error, because the earlier lines show the translated pattern.
             let message = error.to_string();
             BadPattern(message.lines().last().unwrap_or_default().trim_start_matches("error: ").to_string())
         },
@@ -117,7 +116,7 @@ pub fn any_of(patterns: &[impl AsRef<str>]) -> Result<Regex, BadPattern> {
     )
 }
 
-/// Rewrites what Go and the crate `regex` read differently.
+/// Translates a Go pattern for the crate `regex`. It rewrites the constructs that the two interpret differently.
 fn translate(pattern: &str) -> Result<String, &'static str> {
     let mut rest = pattern;
     let mut out = String::new();
@@ -134,7 +133,7 @@ fn translate(pattern: &str) -> Result<String, &'static str> {
             '{' if !starts_with_counts(rest) => out += r"\{",
             _ => out.push(first),
         }
-        // Within the parentheses that anchor it, `a)|(b` would pass.
+        // Refuse unbalanced parentheses here, because `a)|(b` would become valid inside the parentheses that anchor the pattern.
         depth = (depth + usize::from(first == '('))
             .checked_sub(usize::from(first == ')'))
             .ok_or("unopened group")?;
@@ -142,7 +141,7 @@ fn translate(pattern: &str) -> Result<String, &'static str> {
     Ok(out)
 }
 
-/// Whether a brace before this text starts a repetition. Any other stands for itself.
+/// Whether a brace before this text starts a repetition. Any other brace is a literal character.
 fn starts_with_counts(text: &str) -> bool {
     let is_digit = |c: char| c.is_ascii_digit();
     let rest = text.trim_start_matches(is_digit);
@@ -150,7 +149,7 @@ fn starts_with_counts(text: &str) -> bool {
         && rest.strip_prefix(',').unwrap_or(rest).trim_start_matches(is_digit).starts_with('}')
 }
 
-/// What follows a backslash. The classes of Perl and the bounds of words know only ASCII.
+/// Translates the escape sequence after a backslash. In Go, Perl classes such as `\d` and word boundaries match only ASCII.
 fn escape(rest: &mut &str) -> Result<String, &'static str> {
     let first = take_char(rest).ok_or("a backslash at the end")?;
     let not = if first.is_ascii_uppercase() { "^" } else { "" };
@@ -180,7 +179,7 @@ fn escape(rest: &mut &str) -> Result<String, &'static str> {
     })
 }
 
-/// What follows an opening bracket. In Go, classes don't nest and have no operators such as `&&`.
+/// Translates the character class after an opening bracket. In Go, classes don't nest and have no operators such as `&&`.
 fn class(rest: &mut &str, out: &mut String) -> Result<(), &'static str> {
     let member = |rest: &mut &str| match take_char(rest).ok_or("unclosed character class")? {
         '\\' => escape(rest),

@@ -12,21 +12,21 @@ pub(crate) struct Counts {
     pub(crate) form: Option<Type>,
 }
 
-/// The mark of a field or variant that came later than its type.
+/// The arguments of `#[since]`, which marks a field or variant that was added after its type was released.
 pub(crate) struct Since {
-    /// For a variant, it may depend on the unnamed fields `_0`, `_1` and so on.
+    /// The feature level. For a variant, the expression may use the unnamed fields `_0`, `_1` and so on.
     pub(crate) level: Expr,
-    /// How many named fields a variant came with.
+    /// How many named fields a variant had when it was added.
     pub(crate) fields: usize,
     pub(crate) tag: Option<String>,
-    /// `within = FIELD as TYPE`, for a field that is older than tags.
+    /// Holds the argument `within = FIELD as TYPE`. It is for a field that was added before tagged fields existed.
     pub(crate) within: Option<(Ident, Type)>,
-    /// `old_form`, for a field that a converter stores, or for a variant that only converters see.
+    /// Whether the argument `old_form` is given. It is for a field that a converter stores, or for a variant that only converters see.
     pub(crate) is_old_form: bool,
 }
 
 impl Since {
-    /// Removes the mark from `attrs`, because the compiler does not know it.
+    /// Parses the `#[since]` attribute and removes it from `attrs`, because the compiler does not know it.
     pub(crate) fn take(attrs: &mut Vec<Attribute>) -> Result<Option<Since>> {
         let position = attrs.iter().position(|attr| attr.path().is_ident("since"));
         position.map(|position| attrs.remove(position).parse_args()).transpose()

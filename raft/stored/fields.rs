@@ -12,16 +12,16 @@ use crate::mirrors::Within;
 pub(crate) struct Layout {
     /// Binds the fields to `_0`, `_1` and so on.
     pub(crate) pattern: TokenStream,
-    /// The highest of these is the level of a value.
+    /// Expressions for feature levels. The level of a value is the highest of them.
     pub(crate) levels: Vec<TokenStream>,
     /// If all of these constants are false, every value has the first level.
     pub(crate) varies: Vec<TokenStream>,
-    /// Definitions that stand beside the type.
+    /// Definitions that are generated next to the type.
     pub(crate) items: Vec<TokenStream>,
     /// How many named fields are stored by their position.
     pub(crate) positional: usize,
     pub(crate) within: Option<Within>,
-    /// How many fields have a tag. They come first.
+    /// How many fields have a tag. They are encoded before the positional fields.
     pub(crate) tagged: usize,
 }
 
@@ -47,7 +47,7 @@ impl Layout {
             return Err(Error::new(name.span(), message));
         }
         layout.tagged = tagged.len();
-        // Sorted, so that the place of a later field in the source is not part of the format.
+        // Sort the fields by tag, so that the position of a later field in the source does not affect the format.
         tagged.sort_by(|one, other| one.0.cmp(&other.0));
         if let Fields::Named(fields) = fields {
             fields.named = tagged.into_iter().map(|(_, field)| field).chain(untagged).collect();
@@ -55,7 +55,7 @@ impl Layout {
         Ok(layout)
     }
 
-    /// Returns the field's tag, if it gets one.
+    /// Adds a field to the layout. Returns the field's tag, if it gets one.
     fn add(
         &mut self,
         name: &Ident,
@@ -98,7 +98,7 @@ fn is_serde_skip(attr: &syn::Attribute) -> bool {
     attr.path().is_ident("serde") && attr.parse_args::<Ident>().is_ok_and(|word| word == "skip")
 }
 
-/// Whether the encoded field can begin with any byte.
+/// Whether the encoded field can begin with any byte, including the marker of a tag.
 fn may_look_like_a_tag(field: &Field) -> bool {
     match &field.ty {
         Type::Array(_) => true,
@@ -107,7 +107,7 @@ fn may_look_like_a_tag(field: &Field) -> bool {
     }
 }
 
-/// Gives the field serde's attributes, and returns the functions that these name.
+/// Adds the serde attributes that store the field under its tag. Returns the functions that those attributes refer to.
 fn store_under_tag(name: &Ident, field: &mut Field, tag: &str, level: &Expr) -> TokenStream {
     let suffix = tag.replace(|letter: char| !letter.is_alphanumeric(), "_").to_lowercase();
     let write = format_ident!("serialize_{suffix}");

@@ -4,8 +4,8 @@ use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
 use syn::{Field, Fields, Ident, Type, Variant};
 
-/// A field that is older than tags. It shares its position with the field `carrier`: both are stored as one
-/// value of the type `form`, which converts to and from their pair.
+/// A field that was added before tagged fields existed. It shares its position with the field `carrier`. Both are stored as one value of
+/// the type `form`, which converts to and from the pair.
 pub(crate) struct Within {
     pub(crate) field: Ident,
     pub(crate) carrier: Ident,
@@ -47,8 +47,8 @@ impl Within {
     }
 }
 
-/// The mirror of a struct with a `form`: its first `tagged` fields, and then the form. That converts to and from a struct
-/// with the other fields, such as `TriggerFields`, so its converter does not change when the struct gets a field.
+/// Generates the mirror of a struct with a `form`. The mirror has the first `tagged` fields, followed by the form. The form converts to
+/// and from a struct with the other fields, such as `TriggerFields`, so its converter does not change when the struct gets a new field.
 pub(crate) fn of_struct(name: &Ident, fields: &Fields, tagged: usize, form: &Type) -> (String, TokenStream) {
     let mirror = format_ident!("Encoded{name}");
     let released = format_ident!("{name}Fields");
@@ -84,7 +84,7 @@ pub(crate) fn of_struct(name: &Ident, fields: &Fields, tagged: usize, form: &Typ
     (mirror.to_string(), definition)
 }
 
-/// The mirror of an enum with `old` variants, which has `all` of them. Each holds one value.
+/// Generates the mirror of an enum that has `old` variants. The mirror contains `all` variants, and each of them holds one value.
 pub(crate) fn of_enum(name: &Ident, all: &[Variant], old: &[Ident]) -> (String, TokenStream) {
     let mirror = format_ident!("Encoded{name}");
     let kept = Vec::from_iter(all.iter().map(|variant| &variant.ident).filter(|ident| !old.contains(ident)));
@@ -93,7 +93,7 @@ pub(crate) fn of_enum(name: &Ident, all: &[Variant], old: &[Ident]) -> (String, 
         pub(crate) enum #mirror { #(#all),* }
 
         impl #mirror {
-            /// The variant of the same name.
+            /// Converts a value to the mirror's variant of the same name.
             pub(crate) fn like(value: #name) -> Self {
                 match value { #(#name::#kept(content) => Self::#kept(content),)* }
             }

@@ -1,6 +1,6 @@
-//! Facts for which a released type has only a string. `Display` writes each one, and `read` gets it back.
+//! Facts that are encoded as text, because a released type has only a string for them. `Display` writes each fact, and `read` parses it.
 //!
-//! These words are a format: they are stored, and peers of other releases write them too. Don't reword them. Store a new fact as a field.
+//! These texts are a format: they are stored, and peers of other releases write them too. Don't reword them. Store a new fact as a field.
 
 use std::fmt::{self, Display, Formatter};
 
@@ -20,7 +20,7 @@ impl Display for SshFailure<'_> {
 }
 
 impl<'a> SshFailure<'a> {
-    /// Reads the end of `text`.
+    /// Parses the SSH error at the end of `text`.
     pub fn read(text: &'a str) -> Option<Self> {
         Some(Self(text.split_once("SSH has failed: ")?.1))
     }
@@ -37,7 +37,7 @@ impl Display for UnknownHostKey<'_> {
 }
 
 impl<'a> UnknownHostKey<'a> {
-    /// Reads the start of `text`. Further on, the words may be about a jump host.
+    /// Parses only the start of `text`, because the same words later in the text may be about a jump host.
     pub fn read(text: &'a str) -> Option<Self> {
         let (host, _) = text.split_once(": no host key is recorded")?;
         (!host.contains(' ')).then_some(Self(host))
@@ -60,7 +60,7 @@ impl Display for Undelivered<'_> {
 }
 
 impl<'a> Undelivered<'a> {
-    /// Reads all of `text`.
+    /// Parses the whole of `text`.
     pub fn read(text: &'a str) -> Option<Self> {
         let (message, reason) = text.rsplit_once("\nNot delivered: ")?;
         Some(Self { message, reason })
@@ -94,7 +94,7 @@ impl<'a> JvmNote<'a> {
         Self { jvm, unreachable: false, reason }
     }
 
-    /// Reads joined notes. There are none if `text` starts with something else.
+    /// Parses notes that were joined into one text. Returns none if `text` starts with something else.
     pub fn read_all(text: &'a str) -> Vec<Self> {
         let Some(parts) = text.strip_prefix("jvm `") else { return Vec::new() };
         parts.split("; jvm `").filter_map(Self::read_part).collect()
@@ -110,7 +110,7 @@ impl<'a> JvmNote<'a> {
 /// A request names something that does not exist.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Missing<K, N> {
-    /// For example `cluster`.
+    /// The kind of the missing item, for example `cluster`.
     pub kind: K,
     /// The name in the request.
     pub name: N,
@@ -123,7 +123,7 @@ impl<K: Display, N: Display> Display for Missing<K, N> {
 }
 
 impl<'a> Missing<&'a str, &'a str> {
-    /// Reads the first one anywhere in `text`.
+    /// Parses the first such phrase anywhere in `text`.
     pub fn read(text: &'a str) -> Option<Self> {
         let (_, rest) = text.split_once("there is no ")?;
         let (kind, rest) = rest.split_once(" `")?;
@@ -142,7 +142,7 @@ impl Display for NoCapacity<'_> {
 }
 
 impl<'a> NoCapacity<'a> {
-    /// Reads all of `text`.
+    /// Parses the whole of `text`.
     pub fn read(text: &'a str) -> Option<Self> {
         text.strip_prefix("no choice of its profile can be launched: ").map(Self)
     }
@@ -159,7 +159,7 @@ impl Display for StrayMachine<'_> {
 }
 
 impl<'a> StrayMachine<'a> {
-    /// Reads the first one anywhere in `text`.
+    /// Parses the first such phrase anywhere in `text`.
     pub fn read(text: &'a str) -> Option<Self> {
         let (_, rest) = text.split_once("`list` shows the new machine ")?;
         Some(Self(rest.split_once(" without the token")?.0))

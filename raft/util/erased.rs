@@ -12,7 +12,7 @@ use std::sync::Arc;
 pub struct Erased<T>(Arc<dyn Borrow<T> + Send + Sync>);
 
 impl<T: Send + Sync + 'static> Erased<T> {
-    /// Proves once that `value` is `Send` and `Sync`.
+    /// Wraps `value`. The compiler checks only here that it is `Send` and `Sync`.
     pub fn new(value: T) -> Erased<T> {
         Erased(Arc::new(value))
     }

@@ -1,5 +1,5 @@
-//! Small parts that need none of rscaler's types: pauses between retries, durable files, figures of memory, type erasure,
-//! facts that are encoded as text, and hooks for tests.
+//! Small utilities that need none of rscaler's types: pauses between retries, durable files, memory usage, type erasure, facts that are
+//! encoded as text, and hooks for tests.
 
 pub mod backoff;
 pub mod durable;

@@ -1,4 +1,4 @@
-//! How much memory this machine has, and how much this process takes, as Linux tells it.
+//! Reads from Linux how much memory this machine has, and how much this process uses.
 
 use std::fs;
 use std::path::Path;
@@ -22,7 +22,7 @@ pub fn resident() -> Option<u64> {
     kilobytes("/proc/self/status".as_ref(), "VmRSS:")
 }
 
-/// Reads a line such as `MemTotal: 16 kB`, in bytes.
+/// Reads a line such as `MemTotal: 16 kB` from `file`, and returns its value in bytes.
 pub fn kilobytes(file: &Path, name: &str) -> Option<u64> {
     let text = fs::read_to_string(file).ok()?;
     let value = text.lines().find_map(|line| line.strip_prefix(name))?;

@@ -1,4 +1,4 @@
-//! Alarms: see "What fires" in the documentation of [`super`].
+//! Raises alarms, holds them back and recovers them. See "What fires" in the documentation of [`super`].
 
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ impl Watch {
         };
         match held {
             None => self.fire(unit, node, std::slice::from_ref(subject), at, env, out),
-            // The first reason stays until a tick looks at all subjects.
+            // An alarm that is already held back keeps its first reason, until a tick checks all its subjects.
             Some(held) if alarm.is_none_or(|alarm| alarm.held.is_none()) => {
                 self.hold_back(unit, node, held, out)
             }
@@ -141,7 +141,7 @@ impl Watch {
         next
     }
 
-    /// An alarm that has fired or is held back.
+    /// Returns the alarm with this key, if it has fired or is held back.
     pub fn alarm(&self, unit: &AlarmKey) -> Option<&Alarm> {
         self.alarms.get(unit)
     }
@@ -176,13 +176,14 @@ impl Watch {
             held.iter().map(|unit| self.due_again(unit, env)).min().unwrap_or(Timestamp(i64::MAX));
     }
 
-    /// When an alarm may no longer be held back, even if no sample comes.
+    /// Returns the earliest time at which a held alarm may be raised, even if no sample arrives.
     fn due_again(&self, unit: &AlarmKey, env: &impl Environment) -> Timestamp {
         let never = Timestamp(i64::MAX);
         let Some(alarm) = self.alarms.get(unit) else { return never };
         match &alarm.held {
             None => never,
-            // After a cooldown, an alarm is raised when the next sample comes. But missing data and results have no samples.
+            // After a cooldown, the next sample normally raises the alarm. Missing data and the results of expressions have no samples, so
+            // their alarms are due when the cooldown ends.
             Some(Held::Cooldown) if self.fires_without_samples(unit) => {
                 let ready = alarm.fired.map_or(Timestamp(i64::MIN), |fired| fired + self.plan.cooldown);
                 ready.min(env.windows_change())
@@ -191,7 +192,7 @@ impl Watch {
         }
     }
 
-    /// Whether an alarm is active because of missing data or of a result.
+    /// Whether an alarm is active because of missing data, or because of the result of an expression.
     fn fires_without_samples(&self, unit: &AlarmKey) -> bool {
         let last = self.active.get(unit).and_then(|active| active.last());
         matches!(last, Some(Subject::Silence { .. } | Subject::Result { .. }))
@@ -240,7 +241,7 @@ impl Watch {
         } else if let Some((node, held)) = reason {
             match (&alarm.held, &held) {
                 (Some(before), held) if before == held => {}
-                // It was already reported that the alarm is held back. Now it is another window that does so.
+                // Another window now holds the alarm back. This is not reported, because the first hold was already reported.
                 (Some(Held::Maintenance(_)), Held::Maintenance(_)) => self.set_held(unit, held),
                 _ => self.hold_back(unit, node, held, out),
             }
@@ -265,7 +266,7 @@ impl Watch {
             out.push(TriggerEvent::StepsDue { unit: unit.clone(), node, evidence });
             return;
         }
-        // Another window may have followed the first.
+        // Update the reason for the hold, because another maintenance window may have followed the first.
         let held =
             self.firing(unit).find_map(|subject| self.window_of_steps(subject, env)).map(Held::Maintenance);
         if let Some(held) = held
@@ -355,7 +356,7 @@ impl Watch {
         found
     }
 
-    /// What a subject compares now.
+    /// Returns the values that a subject currently compares with its conditions.
     pub fn present_evidence(&self, subject: &Subject) -> Vec<Evidence> {
         match subject {
             Subject::Cluster { condition } => self.compared(*condition),

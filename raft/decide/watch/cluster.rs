@@ -161,18 +161,19 @@ impl Watch {
         self.last_of(position).filter(move |(_, sample)| hold::is_fresh(sample.at, clock, interval))
     }
 
-    /// When `count` is evaluated without a new sample, if none comes before; `None` for other aggregates.
+    /// Returns when `count` must be evaluated if no new sample arrives before then. Returns `None` for other aggregates.
     pub(super) fn count_due(&self) -> Option<Timestamp> {
         if self.plan.aggregate != Aggregate::Count || self.plan.mode != Mode::Cluster {
             return None;
         }
-        // Once in every interval, but not in the first three intervals of a trigger: the nodes may not have reported yet.
+        // `count` is evaluated once in every interval. The first three intervals of a trigger are skipped, because the nodes may not have
+        // reported yet.
         let pause = self.plan.intervals.iter().copied().min().unwrap_or(Duration::from_secs(1));
         let quiet = self.plan.interval_max() * hold::FRESH_INTERVALS;
         Some((self.row.clock + pause).max(self.row.from + quiet))
     }
 
-    /// Moves the cluster's clock on if no samples come, so that `count` notices it.
+    /// Advances the cluster's clock if no samples arrive, so that `count` notices the silence.
     pub(super) fn count_silent_cluster(&mut self, env: &impl Environment) {
         let Some(due) = self.count_due() else { return };
         let wall = env.wall();

@@ -9,7 +9,7 @@ use crate::hold;
 use rscaler_model::{Name, NoData, SeriesId};
 
 impl Watch {
-    /// Whether it reads a series.
+    /// Whether the watch reads this series.
     pub fn reads(&self, id: SeriesId) -> bool {
         self.members.contains_key(&id)
     }
@@ -96,7 +96,8 @@ impl Watch {
         }
     }
 
-    /// Drops the subjects of several conditions that a series has been a part of, once its last sample no longer counts.
+    /// Drops the subjects that combine this series with others under several conditions. It is called once the series' last sample no
+    /// longer counts.
     pub fn end_places(&mut self, id: SeriesId, at: Timestamp, out: &mut Vec<TriggerEvent>) {
         let last = self.members.get(&id).and_then(|member| member.latest);
         if last.is_none_or(|last| !hold::is_fresh(last.at, at, self.plan.interval_max())) {
@@ -114,7 +115,7 @@ impl Watch {
             .any(|subject| self.tracked.get(&subject).is_some_and(|tracked| tracked.phase.is_active()))
     }
 
-    /// The tracked places that have a series among theirs.
+    /// Returns the tracked places to which this series belongs.
     fn places_with(&self, id: SeriesId) -> impl Iterator<Item = &Subject> {
         let member = self.members.get(&id).and_then(|member| Some((member, member.node.as_ref()?)));
         member.into_iter().flat_map(move |(member, node)| {

@@ -84,9 +84,9 @@ use rscaler_model::{
 
 /// How long a subject without samples is remembered.
 pub const FORGET_AFTER: Duration = Duration::from_secs(24 * 3600);
-/// The most subjects for which one tick finds missing data, and the most that it deletes. The next tick continues.
+/// One tick finds missing data for at most this many subjects, and deletes at most this many. The next tick continues the work.
 const SUBJECTS_AT_ONCE_MAX: usize = 1_000;
-/// How far a cluster's clock may be ahead of the replicated clock, if a sample is.
+/// If a sample is ahead of the replicated clock, the cluster's clock follows it by at most this much.
 pub const SKEW_MAX: Duration = Duration::from_secs(5);
 
 /// A time and a value, without the series that they belong to.
@@ -106,11 +106,12 @@ pub trait Environment {
     fn resumed(&self) -> Timestamp;
     /// The open maintenance window, if any, of `cluster`, or of `trigger` or `node` if they are given.
     fn silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name>;
-    /// Like [`Environment::silenced`], but also a window that holds back only steps.
+    /// Returns an open maintenance window like [`Environment::silenced`], but also counts windows that hold back only steps.
     fn steps_silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
         self.silenced(trigger, cluster, node)
     }
-    /// Like [`Environment::silenced`], but also a window for the labels of the subject's alert. An expression has no `cluster`.
+    /// Returns an open maintenance window like [`Environment::silenced`], but also counts windows that match the labels of the subject's
+    /// alert. A trigger with an expression has no `cluster`.
     fn silences(
         &self,
         trigger: Option<&Name>,
@@ -120,7 +121,8 @@ pub trait Environment {
     ) -> Option<Name> {
         self.silenced(trigger, cluster?, node)
     }
-    /// The same for [`Environment::steps_silenced`].
+    /// Returns an open maintenance window like [`Environment::steps_silenced`], but also counts windows that match the labels of the
+    /// subject's alert.
     fn silences_steps(
         &self,
         trigger: Option<&Name>,
@@ -142,7 +144,7 @@ pub trait Environment {
     fn is_read(&self, _counter: &Name, _node: &Name) -> bool {
         false
     }
-    /// Whether a subject that has fired stays so without samples.
+    /// Whether a subject that has fired keeps firing while it has no samples.
     fn ends_only_on_evidence(&self) -> bool {
         false
     }
@@ -165,7 +167,7 @@ pub enum TriggerEvent {
         node: Option<Name>,
         /// The time of the sample, or of the tick if missing data is the cause.
         at: Timestamp,
-        /// The samples that made it fire, 1 to 16. If missing data is the cause, one without a value.
+        /// The 1 to 16 samples that made the trigger fire. If missing data is the cause, there is one sample without a value.
         evidence: Vec<Evidence>,
     },
     /// The trigger would fire, but a maintenance window holds it back.
@@ -181,7 +183,7 @@ pub enum TriggerEvent {
     Recovered {
         /// The alarm that has recovered.
         unit: AlarmKey,
-        /// When the last of them recovered.
+        /// When the alarm's last subject recovered.
         at: Timestamp,
     },
     /// The trigger still fires, and no maintenance window holds back its steps any more.
@@ -190,7 +192,7 @@ pub enum TriggerEvent {
         unit: AlarmKey,
         /// The node whose subject fires.
         node: Option<Name>,
-        /// The samples by which it fires.
+        /// The samples that show why the trigger fires.
         evidence: Vec<Evidence>,
     },
 }
@@ -203,9 +205,9 @@ pub type Unit = AlarmKey;
 /// A series that is watched.
 struct Member {
     key: Arc<SeriesKey>,
-    /// `None` for a series of the whole cluster.
+    /// The node of the series. It is `None` for a series of the whole cluster.
     node: Option<Name>,
-    /// The conditions that read it, as bits.
+    /// A bit mask of the conditions that read the series.
     conditions: u16,
     latest: Option<Sample>,
 }
@@ -255,11 +257,11 @@ pub struct Watch {
     touched: Touched,
     /// The time of the newest sample of any member.
     newest: Timestamp,
-    /// Whether `newest` is right. It is not if the member with that sample was removed.
+    /// Whether `newest` is up to date. It is false after the member with that sample was removed.
     newest_is_known: bool,
-    /// No data can be found missing before this moment. It may be too early, but never too late; so may `forget_due`.
+    /// Data can't be found missing before this moment. This time and `forget_due` may be too early, but never too late.
     silence_due: Timestamp,
-    /// No subject is deleted before this moment because it has no samples.
+    /// Before this moment, no subject is deleted for its lack of samples.
     forget_due: Timestamp,
     /// No alarm that is held back can be raised before this moment, unless a subject or alarm changes.
     held_due: Timestamp,
@@ -338,19 +340,18 @@ impl Watch {
         true
     }
 
-    /// Lets the watch begin to evaluate. Until now it was being built, and got its nodes and series in parts.
+    /// Starts the evaluation. Until this call, the watch is being built and gets its nodes and series in parts.
     pub fn begin(&mut self, row: Watched) {
         self.row = row;
         (self.silence_due, self.forget_due) = (Timestamp(i64::MIN), Timestamp(i64::MIN));
         self.held_due = Timestamp(i64::MIN);
     }
 
-    /// The series that it reads, in ascending order.
+    /// Returns the series that the watch reads, in ascending order.
     pub fn series(&self) -> impl Iterator<Item = SeriesId> {
         self.members.keys().copied()
     }
 
-    /// How many series it reads.
     pub fn series_count(&self) -> usize {
         self.members.len()
     }
@@ -485,7 +486,7 @@ impl Watch {
         Timestamp(second(self.row.clock).saturating_add(1).saturating_mul(1000))
     }
 
-    /// Moves the clock on to the time of a sample. If this begins a new second, evaluates the one before.
+    /// Advances the clock to the time of a sample. If that begins a new second, it evaluates the previous second.
     fn open_second(&mut self, at: Timestamp, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
         let clock = at.min(env.wall() + SKEW_MAX);
         let later = second(clock) > second(self.row.clock);
@@ -537,7 +538,7 @@ impl Watch {
         self.of_cluster.iter().chain(&node.series).filter_map(|id| Some((*id, self.members.get(id)?)))
     }
 
-    /// The set that a member belongs to.
+    /// Returns the set of watched series of a node, or of the whole cluster if `node` is `None`.
     fn series_at(&mut self, node: Option<&Name>) -> Option<&mut BTreeSet<SeriesId>> {
         match node {
             Some(node) => self.nodes.get_mut(node).map(|place| &mut place.series),

@@ -10,7 +10,7 @@ use rscaler_model::{Name, SeriesId};
 
 /// The JVM and the instance of a place, if it has them.
 type Spot = (Option<Arc<str>>, Option<Arc<str>>);
-/// The most places that are evaluated on one node: JVMs times instances.
+/// At most this many places are evaluated on one node. A node has a place for each combination of a JVM and an instance.
 const PLACES_MAX: usize = 4096;
 
 impl Watch {

@@ -16,9 +16,9 @@ pub(super) enum Mode {
 /// What a watch needs of a trigger, with the intervals of its counters.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Plan {
-    /// `None` if the trigger is only tried out.
+    /// The trigger's name. It is `None` if the trigger is only being tested.
     pub(super) name: Option<Name>,
-    /// `None` for an expression: each of its results has its own cluster, which the environment knows.
+    /// The trigger's cluster. It is `None` for an expression, because each result has its own cluster, which the environment knows.
     pub(super) cluster: Option<Name>,
     pub(super) conditions: Vec<Condition>,
     pub(super) matching: Matching,
@@ -66,19 +66,19 @@ impl Plan {
         }
     }
 
-    /// The same plan for the stored trigger of this name.
+    /// Returns this plan with the name of the stored trigger.
     #[must_use]
     pub fn named(self, name: &Name) -> Plan {
         Plan { name: Some(name.clone()), ..self }
     }
 
-    /// The same plan for a trigger that may read series of the whole cluster, or not.
+    /// Returns this plan, and sets whether the trigger may read series of the whole cluster.
     #[must_use]
     pub fn reading_cluster(self, may_read_cluster: bool) -> Plan {
         Plan { may_read_cluster, ..self }
     }
 
-    /// The same plan, in which a sample of one of these counters shows that no data is missing on any node.
+    /// Returns this plan, and marks the counters for which `is_such` is true. One sample of such a counter shows that no node lacks data.
     #[must_use]
     pub fn answering_for_all(self, is_such: impl Fn(&Name) -> bool) -> Plan {
         let such = self.conditions.iter().enumerate().filter(|(_, condition)| is_such(&condition.counter));

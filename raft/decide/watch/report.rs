@@ -38,8 +38,8 @@ impl Watch {
         subjects.extend(without_data.keys().cloned());
         let mut subjects: Vec<Subject> = subjects.into_iter().collect();
         let total = subjects.len();
-        // Subjects that are not ok come first, because people look for them. Of several, the first is the one that has been
-        // so for longest.
+        // Subjects that are not ok come first, because people look for them. Among those, the one that has been not ok for longest comes
+        // first.
         subjects.sort_by_key(|subject| {
             let phase = self.phase(subject);
             (std::cmp::Reverse(rank(phase, data(subject))), phase.since())

@@ -21,7 +21,7 @@ impl Watch {
         }
     }
 
-    /// For each condition, the time of the newest sample that stands for all nodes.
+    /// For each condition whose samples count for all nodes, returns the time of its newest sample.
     fn heard_for_all(&self) -> Vec<Option<Timestamp>> {
         let mut newest = vec![None; self.plan.conditions.len()];
         for (position, at) in newest.iter_mut().enumerate() {
@@ -32,7 +32,8 @@ impl Watch {
         newest
     }
 
-    /// Since when a condition has no data: the time of its newest sample, or since when it could have had one.
+    /// Returns since when a condition has no data. That is the time of its newest sample, or the earliest time at which it could have had
+    /// one.
     fn silent_since(
         &self,
         heard: Option<Timestamp>,

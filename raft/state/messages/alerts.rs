@@ -32,7 +32,7 @@ use rscaler_model::{
 const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
 /// For how long a message waits for evidence.
 const EVIDENCE_WAIT: Duration = Duration::from_secs(10);
-/// Changes in this time count for flapping.
+/// The changes of an alert within this time are counted to detect flapping.
 const FLAPPING_WINDOW: Duration = Duration::from_secs(3600);
 /// An alert flaps until it has not changed for this long.
 const CALM: Duration = Duration::from_secs(900);
@@ -53,21 +53,22 @@ pub(crate) enum Phase {
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct AlertRow {
-    /// Its last firing.
+    /// Describes the alert's last firing.
     pub(crate) detail: Detail,
     pub(crate) phase: Phase,
-    /// What the latest message says. The open runs and [`super::unsent`] show who has not accepted that yet.
+    /// The phase that the latest message reports. The open runs and [`super::unsent`] show which receivers have not accepted that message
+    /// yet.
     pub(crate) reported: Phase,
     /// Whether the alert has fired since the last message. If so, the receivers are notified even if it has already ended.
     pub(crate) has_fired: bool,
-    /// Whether it is over without having recovered.
+    /// Whether the alert has ended without a recovery, because it is no longer watched.
     pub(crate) is_unwatched: bool,
-    /// When it last fired and recovered, oldest first.
+    /// The times of the alert's recent firings and recoveries, oldest first.
     pub(crate) changes: Vec<Elapsed>,
-    /// `None` in the row of an alarm.
+    /// The alert that this row tracks. It is `None` in a row that stands for a whole alarm.
     #[since(ALERTS)]
     pub(crate) series: Option<AlertSeries>,
-    /// Set if its host was renamed or dropped. Its subject then says nothing about it.
+    /// Set if the alert's host was renamed or dropped. The row's subject then no longer shows the state of the alert.
     #[since(FACTS)]
     pub(crate) detached: Option<Detached>,
     /// Set while another alert reports its cause, and for a short time afterwards.
@@ -80,7 +81,7 @@ pub(crate) struct AlertRow {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct AlertSeries {
     pub(crate) subject: Subject,
-    /// As it was when it fired, or in the last message.
+    /// The alert as it was when it fired, or as the last message reported it.
     pub(crate) alert: Arc<Alert>,
     /// When it stopped firing.
     pub(crate) ended: Option<Timestamp>,
@@ -106,7 +107,7 @@ enum Urgency {
     AtOnce,
 }
 
-/// A row as it is now.
+/// A stored row, together with the present state of its alert.
 pub(crate) struct Seen {
     key: AlarmKey,
     pub(super) row: AlertRow,
@@ -114,7 +115,7 @@ pub(crate) struct Seen {
     pub(super) is_silenced: bool,
     /// Why notifications are suppressed. `None` if they are not, or if the alert's host was dropped.
     pub(super) silence: Option<Silence>,
-    /// Whether it fires at this moment, also if it flaps.
+    /// Whether the alert fires at this moment. This is also set while it flaps.
     pub(super) fires: bool,
     pub(super) incident: Option<u64>,
     /// The paging state of the alert's incident.
@@ -135,7 +136,7 @@ impl AlertRow {
         if self.phase == Phase::Flapping {
             self.changes.clear();
         }
-        // A real recovery has set `Ok` already.
+        // If the phase is still `Firing`, the alert has ended without a recovery, because a real recovery would have set `Ok` already.
         self.is_unwatched |= self.phase == Phase::Firing && !fires;
         self.phase = if fires { Phase::Firing } else { Phase::Ok };
     }
@@ -165,7 +166,7 @@ impl AlertRow {
 
 /// The key of a subject's row.
 pub(super) fn key_of(subject: &Subject) -> AlarmKey {
-    // The two common kinds need no hash.
+    // The two common kinds of subject get their key from their ids. Only the others need a hash.
     match subject {
         Subject::Series { condition, series } => Name::new(&format!("s{condition}-{:010}", series.0)).ok(),
         Subject::Result { id, .. } => Name::new(&format!("r{id:016x}")).ok(),
@@ -323,7 +324,7 @@ impl State {
         incident.is_some_and(|incident| incident.entries_of(EntryKind::Repair).next().is_some())
     }
 
-    /// Called when a trigger has lost alerts because it was changed. They get some time to come back.
+    /// Records that a trigger has lost alerts because it was edited. The trigger gets some time to find them again.
     pub(crate) fn note_edit(&mut self, name: &Name) {
         let now = self.globals.clock.elapsed;
         if self.has_series_alerts()
@@ -371,7 +372,8 @@ impl State {
         Some(self.object(Kind::Trigger, name)?.meta.updated)
     }
 
-    /// The alerts that such a trigger keeps. It has forgotten their subjects, so only their rows know them.
+    /// Returns the alerts that an edited trigger keeps while it reads no series. The trigger has forgotten their subjects, so they are
+    /// read from their rows.
     pub(crate) fn kept_phases_of(
         &self,
         name: &Name,
@@ -392,7 +394,8 @@ impl State {
         Some(ActiveAlert { subject: subject.clone(), phase, alert })
     }
 
-    /// `None` if the alerts of the trigger need no rows: it has neither receivers nor incidents.
+    /// Returns a trigger's notification options. Returns `None` if its alerts need no rows, because it has neither receivers nor
+    /// incidents.
     fn notify_of(&self, name: &Name) -> Option<&Notify> {
         let notify = &self.trigger(name)?.notify;
         let has_receivers = !self.receivers(notify.to.as_deref()).is_empty() || notify.escalate.is_some();
@@ -405,7 +408,7 @@ impl State {
         rows.take_while(move |((trigger, _), _)| *trigger == name).map(|((_, key), row)| (key, row))
     }
 
-    /// Called when a trigger may have got receivers. They should hear of what fires already.
+    /// Called when a trigger may have new receivers, so that they are notified of the alerts that already fire.
     pub(crate) fn receivers_changed(&mut self, name: &Name) {
         let first = self.triggers.alarms().range((name.clone(), None)..).next();
         if first.is_some_and(|((trigger, _), _)| trigger == name) && self.notify_of(name).is_some() {
@@ -422,7 +425,7 @@ impl State {
     fn review_soon(&mut self, name: &Name) {
         match self.messages.alerting.get(name).map(|row| row.news_since) {
             None => drop(self.messages.alerting.insert(name.clone(), Alerting::default())),
-            // A message is being gathered, and will include this.
+            // A message is already being gathered, and will include this change.
             Some(Some(_)) => {}
             Some(None) => {
                 self.messages.alerting.get_mut(name).into_iter().for_each(|row| row.next_review = Elapsed(0))
@@ -439,12 +442,12 @@ impl State {
             if reviewed >= REVIEWED_MAX {
                 break;
             }
-            // A message costs about as much as fifty alerts.
+            // Add 50 for the message, because it costs about as much work as reviewing fifty alerts.
             reviewed += 50 + self.review_alerts(&name, Urgency::AfterGroupWait);
         }
     }
 
-    /// Returns how many alerts it has reviewed: those of the trigger, and their possible causes.
+    /// Reviews the alerts of a trigger. Returns how many alerts it has looked at, including their possible causes.
     fn review_alerts(&mut self, name: &Name, urgency: Urgency) -> usize {
         self.raise_missing_alerts(name);
         detached::review(self, name);
@@ -508,7 +511,7 @@ impl State {
         Some(versioned::with_peak_severity(self, name, &series.alert, alert))
     }
 
-    /// Returns how many rows are kept.
+    /// Stores the reviewed rows that are still needed, and deletes the others. Returns how many rows are kept.
     fn store_rows(&mut self, name: &Name, notify: &Notify, alerts: Vec<Seen>) -> usize {
         let now = self.globals.clock.elapsed;
         let is_crowded = alerts.len() > 2 * Alert::PER_TRIGGER_MAX && self.has_series_alerts();

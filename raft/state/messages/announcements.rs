@@ -29,7 +29,7 @@ pub struct Announcement {
     pub labels: BTreeMap<String, String>,
     /// The last message.
     pub message: Notification,
-    /// When that was decided on.
+    /// When the last message was composed.
     pub at: Timestamp,
     pub(crate) elapsed: Elapsed,
     pub(crate) receivers: BTreeSet<Name>,
@@ -48,13 +48,13 @@ pub struct Resending {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct AnnouncedAlert {
-    /// With its present value, if it fires.
+    /// The alert. If it fires, it has its present value.
     pub alert: Arc<Alert>,
     /// When it began to fire.
     pub since: Timestamp,
     /// When it has ended.
     pub ended: Option<Timestamp>,
-    /// False if it comes from a comparison of samples.
+    /// True if the alert comes from an expression, and false if it comes from a comparison of samples.
     pub is_of_expression: bool,
 }
 
@@ -163,7 +163,7 @@ impl State {
         runs.flatten().filter_map(|run| self.run(*run)).any(|run| run.created <= row.at)
     }
 
-    /// Whether Alertmanagers may still have to hear that an alert of a trigger has ended at this time.
+    /// Whether the end of a trigger's alert at the time `ended` may still have to be sent to Alertmanagers.
     pub(super) fn is_end_announced(&self, trigger: &Name, ended: Timestamp) -> bool {
         let mut announcements =
             self.messages.announcements.range((trigger.clone(), 0)..=(trigger.clone(), u64::MAX));
@@ -209,8 +209,8 @@ impl State {
         self.messages.announcements.get(&key_of(message))
     }
 
-    /// The actions that have a firing alert and no peer to send it again, with the time of its last message, and why. Such an alert
-    /// ends in Alertmanager although it still fires.
+    /// Returns the actions that have a firing alert but no peer to send it again, each with the time of its last message and the reason.
+    /// Such an alert ends in Alertmanager although it still fires.
     pub(crate) fn announcements_without_sender(&self) -> impl Iterator<Item = (&Name, Timestamp, String)> {
         let rows = self.messages.announcements.iter().map(|(_, row)| row);
         rows.filter(|row| row.message.status == Status::Firing && self.is_current(row)).flat_map(move |row| {
@@ -231,7 +231,8 @@ impl State {
         (self.sender_of(name, action) == Ok(peer)).then(|| (name.clone(), Arc::clone(action)))
     }
 
-    /// What `peer` has to send again, by action. Each action is the job of one peer that takes work and has its `peer_labels`.
+    /// Returns the announcements that `peer` has to send again, by action. Each action is assigned to one peer that takes work and has the
+    /// action's `peer_labels`.
     pub fn resendings(&self, peer: PeerId) -> BTreeMap<Name, Resending> {
         let mut all = BTreeMap::new();
         for (_, row) in self.messages.announcements.iter().filter(|(_, row)| self.is_current(row)) {

@@ -16,14 +16,14 @@ use rscaler_model::{
     Settings, Status, Timestamp,
 };
 
-/// The most alerts that a message lists, and the most bytes that they take beyond those of its details.
+/// A message lists at most `LISTED_MAX` alerts. They may take at most `LISTED_BYTES_MAX` bytes in addition to the message's details.
 const LISTED_MAX: usize = 100;
 const LISTED_BYTES_MAX: usize = 48 << 10;
 
 /// What a message says about one alert.
 #[derive(Clone, Copy)]
 pub(super) struct Mention {
-    /// Its index among the rows.
+    /// The index of the alert among the rows.
     pub(super) at: usize,
     pub(super) news: Option<Phase>,
     /// The phase that the previous message reported.
@@ -56,7 +56,7 @@ impl State {
             .is_none_or(|route| route.matches(&self.matched_labels(alert)))
     }
 
-    /// Whether a receiver is to hear of an alert of the trigger `name`.
+    /// Whether a receiver should be notified of an alert of the trigger `name`.
     pub(super) fn concerns(&self, receiver: &Name, name: &Name, alert: Option<&Alert>) -> bool {
         let Some(alert) = alert else { return true };
         if !self.is_built_in(name) {
@@ -98,7 +98,7 @@ impl State {
         is_named && self.has_incidents() && !self.receivers(notify.to.as_deref()).contains(receiver)
     }
 
-    /// The indexes of the rows that a receiver is to hear of, by the key under which it keeps them.
+    /// Returns the indexes of the rows of which a receiver should be notified, grouped by the key of their thread.
     fn threads_of(
         &self,
         receiver: &Name,
@@ -310,7 +310,7 @@ impl State {
         }
     }
 
-    /// The message about these alerts. `knows` says whether the receiver's last message said that the trigger fires.
+    /// Composes the message about these alerts. `knows` is true if the receiver's last message said that the trigger fires.
     fn compose(
         &self,
         blank: &Notification,
@@ -342,7 +342,7 @@ impl State {
                 message.occasion = Occasion::Brief;
             }
         }
-        // Details are given of what is new, and then of what else fires.
+        // The details list the new alerts first, and then the other alerts that fire.
         let mut order: Vec<&Mention> = mentions.iter().collect();
         order.sort_by_key(|mention| {
             let row = &alerts[mention.at].row;
@@ -458,7 +458,7 @@ fn take_news(alerts: &mut [Seen]) -> Vec<Mention> {
     mentions
 }
 
-/// The alert for the row of an alarm.
+/// Builds an alert for a row that stands for a whole alarm, and so has no alert of its own.
 pub(super) fn plain_alert(trigger: &Name, cluster: Option<&Name>, detail: &Detail) -> Alert {
     let mut alert = Alert::new([(rscaler_model::ALERT_NAME.to_string(), trigger.to_string())].into(), None);
     alert.annotations.insert("summary".to_string(), detail.text.clone());

@@ -11,13 +11,13 @@ use crate::{Clock, Notice, State};
 use rscaler_model::level::INCIDENTS;
 use rscaler_model::{Acknowledgement, Elapsed, Incident, Name, Notify, Occasion, Timestamp, stored};
 
-/// The messages of a trigger. Until all peers know incidents, reminders and the acknowledgement belong to this.
+/// The state of a trigger's messages. Until all peers support incidents, it also tracks the reminders and the acknowledgement.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Conversation {
     pub(crate) id: Timestamp,
     pub(crate) cluster: Option<Name>,
-    /// When it began, or began to be unacknowledged again.
+    /// When the conversation began, or when its acknowledgement was last cleared.
     pub(crate) since: Elapsed,
     pub(crate) last_message: Elapsed,
     pub(crate) is_escalated: bool,
@@ -33,7 +33,7 @@ pub(crate) struct Conversation {
 /// Why a message is due although nothing has changed.
 pub(super) struct Reminder {
     pub(super) occasion: Occasion,
-    /// `None` for the whole trigger.
+    /// The incidents that the reminder is about. It is `None` if the reminder is about the whole trigger.
     pub(super) incidents: Option<BTreeSet<u64>>,
 }
 
@@ -109,7 +109,7 @@ impl Conversation {
 }
 
 impl State {
-    /// Returns whether the trigger has reported something that still fires.
+    /// Acknowledges the conversation of a trigger. Returns whether the trigger has reported something that still fires.
     pub(crate) fn acknowledge_conversation(&mut self, name: &Name, acknowledgement: Acknowledgement) -> bool {
         let Some(conversation) =
             self.messages.alerting.get_mut(name).and_then(|row| row.conversation.as_mut())
@@ -132,7 +132,7 @@ impl State {
         is_reported.then(|| self.acknowledgement_among(trigger, |_| true))
     }
 
-    /// The last acknowledgement among the open incidents of a trigger that `count`, if each of them has one.
+    /// Returns the last acknowledgement among those open incidents of a trigger that `count`, if all of them are acknowledged.
     pub fn acknowledgement_among(
         &self,
         trigger: &Name,

@@ -24,14 +24,14 @@ pub(crate) struct Refusal {
     /// When the failures began.
     pub(crate) since: Timestamp,
     pub(crate) reason: String,
-    /// `None` if an alert was sent again, or if a message was dropped.
+    /// The run of the failed message. It is `None` if the failure came from sending an alert again, or if a message was dropped.
     pub(crate) run: Option<RunId>,
 }
 
 /// Why the messages of an action don't get through.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DeliveryTrouble {
-    /// The first failure.
+    /// When the first failure happened.
     pub since: Timestamp,
     /// What went wrong the last time.
     pub reason: String,
@@ -55,8 +55,8 @@ pub(crate) enum NoSender {
 }
 
 impl State {
-    /// Whether executors may end with [`EndingResult::Refused`] or [`EndingResult::Postponed`], and alerts are sent again.
-    /// True once all peers know this.
+    /// Whether executors may end with [`EndingResult::Refused`] or [`EndingResult::Postponed`], and alerts are sent again. This is true
+    /// once all peers support it.
     pub fn tracks_deliveries(&self) -> bool {
         self.level_in_log() >= level::DELIVERIES
     }
@@ -84,7 +84,7 @@ impl State {
         let run = task.run;
         let reason = task.reason.clone().unwrap_or_default();
         match state {
-            // Some of its recipients were refused.
+            // A delivery that succeeded with a reason was refused for some of its recipients.
             TaskState::Succeeded if !reason.is_empty() && !is_watched => {
                 self.note_refusal(receiver, &reason, Some(run))
             }
@@ -151,7 +151,8 @@ impl State {
         self.messages.refusals.contains(receiver)
     }
 
-    /// The best peer that takes work and has the `peer_labels` of the action `name`, or why there is none.
+    /// Chooses the peer that should send the messages of the action `name`, or returns why no peer can. The peer must take work and have
+    /// the action's `peer_labels`.
     pub(crate) fn sender_of(&self, name: &Name, action: &Action) -> Result<PeerId, NoSender> {
         let sessions = self.working_sessions();
         let needs = Needs::from_iter(action.peer_labels.iter().cloned());
@@ -165,8 +166,8 @@ impl State {
         })
     }
 
-    /// The actions whose last message was not taken, that have failed messages to try again, or for whose messages there is no peer.
-    /// Looks at all unfinished tasks, and is not for use in apply.
+    /// Returns the actions whose last message was not accepted, that have failed messages to retry, or whose messages no peer can send. It
+    /// reads all unfinished tasks, so `apply` must not call it.
     pub fn delivery_troubles(&self) -> BTreeMap<Name, DeliveryTrouble> {
         let mut troubles = BTreeMap::new();
         for (receiver, refusal) in self.messages.refusals.iter() {
@@ -191,7 +192,7 @@ impl State {
                 trouble.waiting += u32::from(!unsent.is_requested && unsent.refused.is_none());
             }
         }
-        // Without a peer there is no attempt, and so no failure.
+        // Also look for messages that no peer can send. They have no attempt, so no failure is recorded for them.
         for ((_, receiver), runs) in &self.messages.open_runs {
             let Some(run) = runs.first().and_then(|run| self.run(*run)) else { continue };
             let Some(id) = run.steps.first().and_then(|step| step.tasks.iter().next()) else { continue };

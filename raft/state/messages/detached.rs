@@ -29,11 +29,11 @@ const READINGS_WAIT_MAX: Duration = Duration::from_secs(300);
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Detached {
     pub(crate) since: Elapsed,
-    /// Since when the host has readings again, and nothing is pending on it.
+    /// Since when the host has had readings again, without any pending alert.
     pub(crate) clear_since: Option<Elapsed>,
 }
 
-/// The key of a detached row. A host that returns may get other subjects, so this depends on the labels.
+/// Returns the key of a detached row. The key is derived from the alert's labels, because a host that returns may get other subjects.
 fn key_of(subject: &Subject, alert: &Alert) -> AlarmKey {
     let condition = match subject {
         Subject::Series { condition, .. } | Subject::Silence { condition, .. } => Some(*condition),
@@ -115,7 +115,7 @@ fn mark_unwatched(row: &mut AlertRow, now: Timestamp) {
 
 /// Moves a subject's detached row to `key`, so that the alert is not reported as new. Called before the alert is stored under `key`.
 pub(super) fn reattach(state: &mut State, trigger: &Name, key: &AlarmKey, subject: &Subject, alert: &Alert) {
-    // A detached alert has an incident, and this lookup is cheaper than the hash.
+    // Return early if the alert has no incident, because every detached alert has one and this lookup is cheaper than the hash.
     if state.incident_of_alert(trigger, alert).is_none() {
         return;
     }

@@ -26,7 +26,7 @@ const FAILURES_WAIT: Duration = Duration::from_secs(60);
 const URGENT_WAIT: Duration = Duration::from_secs(10);
 /// How often a message that waits for the alert of a host is checked again.
 const PENDING_PAUSE: Duration = Duration::from_secs(5);
-/// The most such messages of each table that one tick sends.
+/// One tick sends at most this many gathered messages from each table.
 const SENT_MAX: usize = if cfg!(test) { 4 } else { 100 };
 
 /// A message that is being gathered.
@@ -35,7 +35,7 @@ const SENT_MAX: usize = if cfg!(test) { 4 } else { 100 };
 pub(crate) struct Failures {
     pub(crate) due: Elapsed,
     pub(crate) message: Notification,
-    /// The receivers with a route that fits one of the things that it is about.
+    /// The receivers whose route matches at least one of the message's items.
     #[since(ALERTS)]
     pub(crate) routed: BTreeSet<Name>,
 }
@@ -63,7 +63,7 @@ impl State {
     /// Returns the object whose receivers are notified that a run has this status. A run that a person started has one only while it waits
     /// for approval, because that person sees a failure directly.
     fn source_of(&self, run: &Run, status: Status) -> Option<(Kind, Name)> {
-        // The receivers of a failed release also hear of its rollback.
+        // The receivers of a failed release are also notified about its rollback.
         match &failed_release(self, run).unwrap_or(run).cause {
             Cause::Trigger { trigger, .. } => Some((Kind::Trigger, trigger.clone())),
             Cause::Schedule { schedule, .. } => Some((Kind::Schedule, schedule.clone())),
@@ -154,7 +154,8 @@ impl State {
             return;
         }
         let now = self.globals.clock.wall;
-        // A message must not show the runs of one cluster to those who may see only another.
+        // If a trigger covers several clusters, its message names none. It must not show the runs of one cluster to users who may see only
+        // another.
         let is_of_many = source.0 == Kind::Trigger
             && self.trigger(&source.1).is_some_and(|trigger| trigger.only_cluster().is_none());
         let cluster = if is_of_many { None } else { run.scope.cluster.clone() };
@@ -226,7 +227,7 @@ impl State {
         receivers.map(|receiver| (receiver.clone(), self.share_of(receiver, &row.message))).collect()
     }
 
-    /// The message without the details that the route of a receiver keeps from it.
+    /// Returns the message without the details that the receiver's route excludes.
     fn share_of(&self, receiver: &Name, whole: &Notification) -> Notification {
         let mut message = whole.clone();
         message.details.retain(|detail| self.is_detail_routed(receiver, whole, detail));
@@ -257,7 +258,7 @@ impl State {
     }
 }
 
-/// Whether a run joins the message that is being gathered. Notes the failure of a schedule.
+/// Returns whether a run is added to the message that is being gathered. It also records the failure of a schedule.
 pub(super) fn admit_run(state: &mut State, source: &(Kind, Name), run: &Run, status: Status) -> bool {
     if status != Status::Failed {
         return !state.is_failure_muted(run);
@@ -311,7 +312,7 @@ pub(super) fn send_failed_runs(state: &mut State, source: (Kind, Name)) {
 pub(super) fn send(state: &mut State, receiver: &Name, message: Notification) {
     let (kind, trigger) = message.source.clone();
     let is_repair = kind == Kind::Trigger && message.status == Status::Failed;
-    // A pager that only the trigger's job names has no keys for its incidents.
+    // If only the trigger's job names the pager, the pager has no keys for the trigger's incidents.
     let has_keys = state.is_pager(receiver)
         && state
             .trigger(&trigger)
@@ -345,7 +346,8 @@ pub(super) fn send(state: &mut State, receiver: &Name, message: Notification) {
     }
 }
 
-/// The open incident that has a detail's run. After a relapse, or without a run, it is the first one of the same host.
+/// Finds the open incident that contains a detail's run. After a relapse, or if the detail has no run, it returns the first open incident
+/// of the same host.
 fn repaired_incident<'a>(
     state: &'a State,
     trigger: &Name,

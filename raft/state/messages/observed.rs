@@ -10,7 +10,7 @@ use crate::State;
 use rscaler_decide::observed_deliveries::{Content, Outage, QueuedMessage, Receiver, UnsentThread};
 use rscaler_model::{Cause, Kind, Name, Run, RunId, Status};
 
-/// The receivers that have not accepted all their messages. There are none until all peers know plans.
+/// Returns the receivers that have not accepted all their messages. The list is empty until all peers support plans.
 pub fn observe_receivers(state: &State) -> Vec<Receiver> {
     versioned::planned_receivers(state)
 }
@@ -35,7 +35,7 @@ pub(super) fn receivers(state: &State) -> Vec<Receiver> {
                 .composed
                 .as_ref()
                 .map_or(Content::Firing, |composed| content_of(composed.message.status)),
-            // A further request deletes a thread that is no longer wanted.
+            // A thread that is no longer wanted counts as not requested, so that the planner requests it again. That request deletes it.
             is_requested: row.is_requested && unsent::is_wanted(state, id, row),
             age: state.clock().elapsed.since(row.since),
         };

@@ -102,7 +102,7 @@ impl State {
         }
     }
 
-    /// Gives incidents to the alerts that fired before there were any. Pagers go on knowing them by the key of the trigger.
+    /// Creates incidents for the alerts that fired before incidents were supported. Pagers keep these alerts under the key of the trigger.
     pub(super) fn adopt_alerts(
         &mut self,
         name: &Name,
@@ -136,7 +136,8 @@ impl State {
         }
     }
 
-    /// The incidents that nobody has acknowledged in time. All that are to be repeated come together, so that a chat gets one message.
+    /// Returns the reminder for the incidents that nobody has acknowledged in time. All incidents are repeated together, so that a chat
+    /// gets one message.
     pub(super) fn reminder(
         &self,
         notify: &Notify,
@@ -179,7 +180,8 @@ impl State {
             || pagers.iter().any(|pager| self.concerns(pager, name, seen.row.alert()))
     }
 
-    /// Notes in the incidents of a message that it is sent. Those that it brings to the `pagers` for the first time share a key.
+    /// Records in the incidents of a message that the message is sent. The incidents that reach the `pagers` for the first time share one
+    /// key.
     pub(super) fn note_paging(
         &mut self,
         name: &Name,

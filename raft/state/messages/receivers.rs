@@ -13,14 +13,15 @@ use rscaler_model::{ActionKind, Elapsed, Kind, Name, PeerId, Run, Task, TaskId, 
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ReceiverRecord {
-    /// `None` if the receiver has accepted the last attempt.
+    /// Since when the attempts have been failing. It is `None` if the receiver has accepted the last attempt.
     pub(crate) failing_since: Option<Elapsed>,
     pub(crate) last_failure: Elapsed,
-    /// The end of the pauses that it has asked for.
+    /// When the pauses that the receiver has asked for end.
     pub(crate) busy_until: Elapsed,
     /// The peers whose last attempt has failed, in the order of these failures.
     pub(crate) failed_peers: Vec<PeerId>,
-    /// How often its action or one of its secrets has changed, or it has accepted a person's test.
+    /// Counts the corrections of the receiver: changes of its action or of one of its secrets, and test messages from a person that it has
+    /// accepted.
     #[since(rscaler_model::level::ONE_CHECK)]
     pub(crate) corrections: u32,
 }
@@ -120,7 +121,7 @@ pub(super) fn corrections(state: &State, receiver: &Name) -> u32 {
     state.messages.receivers.get(receiver).map_or(0, |record| record.corrections)
 }
 
-/// Lets the planner send the messages that a receiver has refused.
+/// Counts a correction of a receiver, so that the planner sends the messages that the receiver has refused.
 pub(super) fn note_correction(state: &mut State, receiver: &Name) {
     if let Some(record) = state.messages.receivers.get_mut(receiver) {
         record.corrections = record.corrections.wrapping_add(1);

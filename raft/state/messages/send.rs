@@ -16,17 +16,17 @@ use rscaler_model::{
     Task, TaskId, Timestamp,
 };
 
-/// The most messages that can wait behind an undelivered one.
+/// At most this many messages can wait behind an undelivered one.
 pub(super) const WAITING_MAX: usize = 5;
-/// The same for a receiver that needs each message.
+/// At most this many messages can wait behind an undelivered one, if the receiver needs each message.
 const WAITING_FOR_PROGRAM_MAX: usize = 50;
 /// Once this many runs are open, `WAITING_MAX` applies to every receiver, so that a dead webhook leaves room for pages and repairs.
 const MANY_OPEN_RUNS: usize = 1_000;
-/// Why a message was cancelled.
+/// The reason that is recorded when a newer message cancels an older one.
 const REPLACED: &str = "a newer message has replaced it";
 
 impl State {
-    /// The actions that an object names, or else those of the settings.
+    /// Returns the receivers that an object names in `own`. If `own` is `None`, returns the receivers from the settings.
     pub(crate) fn receivers<'a>(&'a self, own: Option<&'a [Name]>) -> &'a [Name] {
         own.unwrap_or(&self.settings().notify)
     }
@@ -84,14 +84,16 @@ impl State {
         self.key_of_message(run) == key && old.status.is_of_incident() == status.is_of_incident()
     }
 
-    /// Whether a run waits until earlier messages to the same receiver are through. So a recovery never arrives before its firing.
+    /// Whether a run waits until the earlier messages to the same receiver have ended. This ensures that a recovery never arrives before
+    /// its firing.
     pub(crate) fn waits_for_message(&self, run: &Run) -> bool {
         line_of(run)
             .and_then(|line| self.messages.open_runs.get(&line)?.first().copied())
             .is_some_and(|first| first < run.id)
     }
 
-    /// Called when a run has ended: starts the message that has waited for it, or gathers its failure for one.
+    /// Called when a run has ended. If it sent a message, the next message in its queue starts. If another kind of run has failed, its
+    /// failure is gathered for a message.
     pub(crate) fn notify_after(&mut self, id: RunId) {
         let Some(run) = self.runs.by_id().get(&id).map(Arc::clone) else { return };
         self.note_run_ended(&run);
@@ -134,7 +136,7 @@ impl State {
         self.task_of_message(run).is_some_and(|task| task.stage.is_some())
     }
 
-    /// `None` while the run waits for its turn.
+    /// Returns the task that sends a run's message. Returns `None` while the run waits behind earlier messages.
     pub(super) fn task_of_message(&self, run: &Run) -> Option<&Arc<Task>> {
         self.task(run.steps.first()?.tasks.iter().next()?)
     }
@@ -214,7 +216,7 @@ pub(super) fn line_of(run: &Run) -> Option<Line> {
     Some((message.source.clone(), run.steps.first()?.action.clone()?))
 }
 
-/// How many messages of one line may wait behind its first.
+/// Returns how many messages may wait behind the first one in a queue of this receiver.
 pub(super) fn waiting_max(state: &State, receiver: &Name) -> usize {
     if check::reader_of(state, receiver).is_program() && state.runs.open().len() < MANY_OPEN_RUNS {
         WAITING_FOR_PROGRAM_MAX

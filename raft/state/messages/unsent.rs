@@ -25,7 +25,7 @@ use rscaler_model::{
 const BYTES_MAX: u64 = 64 << 20;
 /// An unsent message about a run expires after this time. No later message replaces it, and the receiver may never accept it.
 const EVENT_AGE_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
-/// The keys of incidents are below this, and those of failed runs and approvals are not.
+/// The thread keys of failed runs and approvals begin at this number. The keys of incidents are lower.
 const FIRST_EVENT_KEY: u64 = 1 << 63;
 /// Once a plan has changed this many incidents, its further changes of deliveries are left to the next plan.
 pub(crate) const INCIDENTS_A_PLAN_MAX: usize = if cfg!(test) { 200 } else { 2_000 };
@@ -35,13 +35,13 @@ const WAIT_AFTER_RESTORE: Duration = Duration::from_secs(180);
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Unsent {
-    /// When it became unsent, or was requested. After a restore this is in the future, and the thread waits until then.
+    /// When the thread became unsent, or was requested. After a restore this is in the future, and the thread waits until then.
     pub(crate) since: Elapsed,
     /// Whether the next review of the trigger's alerts should compose a message.
     pub(crate) is_requested: bool,
-    /// `None` if the thread fires. That message is composed anew, with the present values.
+    /// The stored message. It is `None` if the thread reports a firing, because that message is composed again with the present values.
     pub(crate) composed: Option<Composed>,
-    /// If the receiver has refused the message: how often the receiver had been corrected by then.
+    /// Set if the receiver has refused the message. It is the receiver's number of corrections at that time.
     #[since(rscaler_model::level::ONE_CHECK)]
     pub(crate) refused: Option<u32>,
 }
@@ -68,7 +68,7 @@ impl RowKey for ThreadId {
     }
 }
 
-/// `None` unless the run sends a firing or a recovery.
+/// Returns the thread of a run's message. Returns `None` unless the run sends a firing or a recovery.
 pub(super) fn thread_of(state: &State, run: &Run) -> Option<ThreadId> {
     let Cause::Notification(message) = &run.cause else { return None };
     if !message.status.is_of_incident() {
@@ -103,7 +103,8 @@ pub(super) fn fires(state: &State, thread: &ThreadId) -> bool {
     })
 }
 
-/// False if the receiver was deleted, if the cause is over, or if a person has cancelled the message that replaced this one.
+/// Whether an unsent thread still has to be sent. It does not if the receiver was deleted, if the cause is over, or if a person has
+/// cancelled the message that replaced this one.
 pub(super) fn is_wanted(state: &State, thread: &ThreadId, unsent: &Unsent) -> bool {
     let is_true = match &unsent.composed {
         None => fires(state, thread),
@@ -188,7 +189,7 @@ pub(super) fn keep_refused_message_of(state: &mut State, id: RunId, receiver: &N
     }
 }
 
-/// Called before the planner's withdrawal cancels the run of a message.
+/// Keeps the message of a run that the planner withdraws. It is called before the run is cancelled.
 pub(super) fn keep_withdrawn_message_of(state: &mut State, id: RunId) {
     let objection = state.run(id).and_then(|run| Check::new(state).objection(run));
     if objection.is_none_or(|objection| !objection.is_final()) {
@@ -211,7 +212,7 @@ fn keep_with_refusal(state: &mut State, id: RunId, refused: Option<u32>) {
 }
 
 impl State {
-    /// Called before a restore cancels the open runs.
+    /// Keeps the messages of the open runs. It is called before a restore cancels these runs.
     pub(crate) fn keep_queued_messages(&mut self) {
         for run in self.runs.open().clone() {
             if waiting_run(self, run).is_some() {
@@ -317,8 +318,8 @@ pub(crate) fn apply(state: &mut State, change: &DeliveryChange) {
     }
 }
 
-/// A run and those behind it, if their action was edited and their receiver needs each message. `None` if they can't all
-/// get new runs at once. Then only the latest state is sent anew.
+/// Returns a run and the runs behind it in its queue, if their action was edited and their receiver needs each message. Returns `None` if
+/// they can't all get new runs at once. In that case, only the latest state is sent again.
 fn queue_to_restart(state: &State, first: RunId) -> Option<(Name, Vec<Arc<Run>>)> {
     let head = waiting_run(state, first)?;
     let line = send::line_of(head)?;
@@ -330,7 +331,7 @@ fn queue_to_restart(state: &State, first: RunId) -> Option<(Name, Vec<Arc<Run>>)
     let mut runs = Vec::new();
     for id in state.messages.open_runs.get(&line)?.range(first..) {
         let run = waiting_run(state, *id)?;
-        // A new run would replace that later message.
+        // Do not restart the queue if the thread has a later unsent message, because a new run would replace that message.
         if thread_of(state, run).is_some_and(|thread| state.messages.unsent.contains(&thread)) {
             return None;
         }
@@ -342,7 +343,7 @@ fn queue_to_restart(state: &State, first: RunId) -> Option<(Name, Vec<Arc<Run>>)
     Some((receiver.clone(), runs))
 }
 
-/// How many runs and timelines change.
+/// Counts the runs and incident timelines that restarting these runs would change.
 fn cost_of_restart(state: &State, runs: &[Arc<Run>]) -> usize {
     let mut cost = runs.len();
     for run in runs {

@@ -20,7 +20,7 @@ impl State {
             .map_or((&[], 0), |delivered| (&delivered.alerts, delivered.left_out))
     }
 
-    /// The [key](rscaler_model::Paging::key) of the message that a run, or the one that it repeats, sends.
+    /// Returns the [key](rscaler_model::Paging::key) of the message that a run sends. A retry uses the key of the original run.
     pub fn key_of_message(&self, run: &Run) -> u64 {
         self.first_run(run).alerts.as_ref().map_or(0, |delivered| delivered.key)
     }

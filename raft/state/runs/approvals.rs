@@ -5,7 +5,7 @@ use crate::{Notice, State};
 use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_model::{Actor, Elapsed, FactType, Origin, Run, RunId, StepState};
 
-/// The most approvals that end in one tick.
+/// At most this many approvals expire in one tick.
 const EXPIRED_MAX: usize = if cfg!(test) { 16 } else { 500 };
 
 impl State {

@@ -10,9 +10,9 @@ use crate::State;
 use rscaler_command::{Delivery, Rejection, RejectionKind};
 use rscaler_model::{Elapsed, Name, RunId, stored};
 
-/// How many ids are remembered for each job, besides those of the last [`PERIOD`].
+/// Each job remembers this many request ids, in addition to the ids from the last [`PERIOD`].
 const KEPT_MAX: usize = 2000;
-/// The most runs that the webhook of a job starts within [`PERIOD`].
+/// The webhook of a job may start at most this many runs within [`PERIOD`].
 const RATE_MAX: usize = 60;
 const PERIOD: Duration = Duration::from_secs(60);
 

@@ -49,7 +49,7 @@ use rscaler_model::{
 };
 use shares::Budget;
 
-/// Once an entry has created this many tasks, further steps wait for the next tick.
+/// Once a log entry has created this many tasks, further steps wait for the next tick.
 const TASKS_MADE_MAX: usize = if cfg!(test) { 16 } else { 5_000 };
 
 impl State {
@@ -150,7 +150,7 @@ impl State {
         let origin = cause.origin();
         let owner = cause.owner();
         let scope = self.scope_for_job(scope, &steps)?;
-        // A retry keeps the targets of its run, for which the caller's rights were checked.
+        // A retry keeps the targets of the original run, because the caller's rights were checked for those targets.
         if retry_of.is_none() {
             jobs::placement::resolve(self, &scope, &mut steps)?;
         }
@@ -198,7 +198,7 @@ impl State {
         Ok(id)
     }
 
-    /// Starts the first step from `from` on that is to run, or ends the run.
+    /// Starts the first step at index `from` or later that should run. Ends the run if there is none.
     pub(super) fn start_next_step(&mut self, id: RunId, from: u32) {
         let Some(run) = self.runs.by_id.get(&id) else { return };
         if run.rollout.is_some() {
@@ -456,11 +456,11 @@ impl State {
     }
 }
 
-/// Whether the step at `index` runs, after the results of those before it.
+/// Whether the step at `index` should run, given the results of the earlier steps.
 fn is_to_run(state: &State, run: &Run, index: usize) -> bool {
     let step = &run.steps[index];
     let earlier = &run.steps[..index];
-    // An action that consists of several steps is its first part and the inner steps after that.
+    // Group the earlier steps by action. An action with several steps consists of its first step and the inner steps that follow it.
     let mut actions = earlier.chunk_by(|_, next| next.is_inner);
     match step.when {
         _ if step.is_inner => actions

@@ -51,9 +51,9 @@ impl PlanUses {
     }
 }
 
-/// The most steps of a run that a message lists.
+/// A message lists at most this many steps of a run.
 const STEPS_LISTED: usize = 3;
-/// The most nodes of a step that a message lists.
+/// A message lists at most this many nodes of a step.
 const NODES_LISTED: usize = 3;
 
 /// Describes the target of a run's steps, if all have the same.
@@ -77,7 +77,7 @@ pub(crate) fn summary(steps: &[Planned]) -> String {
     format!("{what}{more}")
 }
 
-/// What the audit trail keeps of the steps.
+/// Returns the record of the steps and their actions that the audit trail keeps.
 pub(crate) fn in_full(steps: &[Planned]) -> Option<Revision> {
     Revision::of_steps(steps.iter().map(|Planned { step, action, .. }| (step, action)))
 }
@@ -182,7 +182,7 @@ impl State {
         }))
     }
 
-    /// The same step as in an earlier run, with the same version of its action.
+    /// Plans a step of an earlier run again, with the same version of its action.
     pub(crate) fn plan_again(&self, step: &RunStep) -> Option<Planned> {
         let planned = Planned::like(step, self.plan(&step.plan)?);
         Some(planned.approved_by(step.approval.as_ref().map(|old| old.rule)))
@@ -207,7 +207,7 @@ impl State {
         new.values().map(|action| rscaler_codec::size_plain(*action) as u64).sum()
     }
 
-    /// Takes the plans of a run that has ended out of its owner's share.
+    /// Stops counting the plans of a finished run against its owner's share.
     pub(crate) fn close_plans(&mut self, id: RunId) {
         let Some(run) = self.runs.by_id.get(&id) else { return };
         for step in &run.steps {
@@ -250,7 +250,7 @@ impl State {
     }
 }
 
-/// The title of a step that holds its action itself. `None` for a part of another step.
+/// Returns the title of a step with an inline action. Returns `None` for an inner step.
 pub(super) fn inline_title(state: &State, step: &RunStep) -> Option<String> {
     if step.is_inner { None } else { state.plan(&step.plan).map(|action| step_title(None, action)) }
 }

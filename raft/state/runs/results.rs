@@ -8,11 +8,12 @@ use rscaler_model::{
     When,
 };
 
-/// The longest result of a task.
+/// The result of a task may have at most this many bytes.
 pub const RESULT_BYTES_MAX: usize = 4 << 10;
-/// The file of a task with all that its script has printed, as an encoded `Option<Vec<u8>>`. No script can leave a file of this name.
+/// The name of the task file that holds everything the script has printed, as an encoded `Option<Vec<u8>>`. No script can create a file
+/// with this name.
 pub const RESULT_FILE: &str = "/result";
-/// What executors write in place of a secret.
+/// Executors replace each secret in the output with this text.
 const MASK: &str = "***";
 
 /// The value of a result, or why it has none. A script that uses a result without a value must not run.
@@ -25,7 +26,7 @@ struct EarlierResults {
     unusable: Option<String>,
 }
 
-/// Whether a step before this task has succeeded, but has printed what can't be passed on.
+/// Whether a step before this task has succeeded, but its output can't be passed on as a result.
 pub fn has_unusable_result(state: &State, task: &Task) -> bool {
     let nodes = if task.node.is_some() { Vec::new() } else { state.nodes_of_task(task).unwrap_or_default() };
     let mut places = nodes.iter().map(Some).chain([task.node.as_ref()]);
@@ -138,7 +139,8 @@ impl State {
         self.plan(&step.plan).is_some_and(|action| action.script.has_secret_result)
     }
 
-    /// The sealed result of the last step before a task that has this variable: that of the task's node, or else the only one.
+    /// Returns the sealed result of the last earlier step that sets this variable. It takes the result from the task's own node, or else
+    /// from the step's only task.
     pub(super) fn secret_result(&self, task: &Task, variable: &str) -> Option<Argument> {
         let steps =
             self.steps_with_results(task).filter(|(_, step, its)| *its == variable && step.has_tasks());
@@ -153,7 +155,7 @@ impl State {
         Some(Argument::Hidden(Credential::Sealed(rscaler_codec::decode_plain(&file.content).ok()?)))
     }
 
-    /// The task of a step that has exactly one.
+    /// Returns a step's task, if the step has exactly one.
     fn only_task_of(&self, step: &RunStep) -> Option<&Task> {
         if step.task_count() != 1 {
             return None;
@@ -201,7 +203,7 @@ impl State {
         {
             return self.result_of(first).map(Ok);
         }
-        // What went wrong on other nodes matters only to a script that uses the result.
+        // A problem with the result on other nodes is an error only for a script that uses the result.
         let value = self.result_of(first);
         Ok(match others.iter().find(|other| self.result_of(other) != value) {
             Some(other) => Err(format!(
@@ -256,7 +258,7 @@ impl State {
         rscaler_codec::decode_plain::<Option<Vec<u8>>>(&file.content).ok()?
     }
 
-    /// What the last attempt of a task printed, or enough of it to show that it is too much.
+    /// Returns the standard output of a task's last attempt. If the output is too long, it returns only enough to show that.
     fn logged_stdout(&self, task: &Task) -> Result<Vec<u8>, String> {
         const INCOMPLETE: &str = "a part of its output may be missing";
         let chunks = || self.output(task.id, 0).filter(|(_, chunk)| chunk.attempt == task.attempt);

@@ -81,7 +81,8 @@ impl State {
                 format!("a `when: {when}` step of run {id} may have undone what succeeded: repeat all of it");
             return Err(Rejection::conflict(message));
         }
-        // An automatic rollback has skipped the job's approvals, and the cluster may want another release by now.
+        // An automatic rollback can't be retried, because it has skipped the job's approvals and the cluster may want another release by
+        // now.
         if let Some(SourceKind::AutomaticRollback(_)) = kind_of(run) {
             return Err(Rejection::conflict(format!(
                 "run {id} was an automatic rollback: use `rscaler releases rollback`"
@@ -150,7 +151,7 @@ impl State {
             return readers.any(|step| step.when == When::Succeeded && self.step_succeeded_anywhere(step))
                 && readers.any(is_repeated);
         };
-        // The hosts that are not done take all steps of the batches again.
+        // The hosts that are not done repeat all batch steps.
         let has_done_host = rollout.hosts.values().any(|host| host.state == HostState::Done);
         let keeps_work = readers.clone().any(|step| {
             step.when == When::Succeeded
@@ -257,7 +258,7 @@ pub fn retry_steps(
     Ok(steps.into_iter().map(Planned::into_parts).collect())
 }
 
-/// Whether an action may read a variable. Only the text of an inline script shows that it does not.
+/// Whether an action may read a variable. The answer is false only if the text of an inline script shows that it does not.
 pub(crate) fn may_read(action: &Action, variable: &str) -> bool {
     let may_name = |text: &Value| !matches!(text, Value::Inline(text) if !text.contains(variable));
     match &action.kind {

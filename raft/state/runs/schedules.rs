@@ -15,16 +15,16 @@ use rscaler_model::{
     Timestamp, stored,
 };
 
-/// The most runs that one tick begins.
+/// One tick starts at most this many scheduled runs.
 const BEGUN_MAX: usize = if cfg!(test) { 32 } else { 500 };
-/// If the clock is set back by more than this, times are repeated, as cron does it. Otherwise a schedule could be silent for weeks.
+/// If the clock is set back by more than this, scheduled times are repeated, as in cron. Otherwise a schedule might not run for weeks.
 const CORRECTION: Duration = Duration::from_secs(3 * 3600);
 
 /// How far a schedule has come.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct ScheduleProgress {
-    /// All times up to this one were applied, or came before the schedule.
+    /// All scheduled times up to this one were applied, or are from before the schedule existed.
     pub applied: Timestamp,
     /// Times whose run waits for an earlier run or for room, oldest first.
     pub waiting: VecDeque<Timestamp>,
@@ -121,13 +121,13 @@ impl State {
             times.iter().copied().filter(|at| progress.applied < *at && *at <= now).collect();
         let Some(newest) = new.last().copied() else { return };
         let is_late = |at: &Timestamp| now.since(*at) > Schedule::LATE;
-        // After a long outage, the times of its last minute must not all run at once.
+        // After a long outage, the times that are due in its last minute must not all start runs at once.
         let takes_one = schedule.overlap == Overlap::Skip || new.first().is_some_and(is_late);
         let (missed, on_time): (Vec<_>, Vec<_>) =
             new.into_iter().partition(|at| is_late(at) || takes_one && *at != newest);
         let kept = match schedule.missed {
             Missed::All => missed.len(),
-            // A run that is on time stands for the missed ones, too.
+            // The missed times get one run only if no time is on schedule, because a run that is on time also covers the missed ones.
             Missed::Once if on_time.is_empty() => 1,
             Missed::Once | Missed::Skip => 0,
         };
@@ -179,7 +179,7 @@ impl State {
         Some((self.startable_time(name)?, name.clone()))
     }
 
-    /// The oldest time that waits, unless it has to wait for the end of an earlier run.
+    /// Returns the oldest waiting time of a schedule, unless its run must wait for the end of an earlier run.
     fn startable_time(&self, name: &Name) -> Option<Timestamp> {
         let progress = self.runs.schedules.get(name)?;
         let is_running = progress.run.is_some_and(|run| self.runs.open.contains(&run));

@@ -18,7 +18,7 @@ pub(crate) const OPEN_RUNS_MAX: u64 = if cfg!(test) { 1_000 } else { 10_000 };
 /// No run and no step begins while this many tasks wait or run.
 const OPEN_TASKS_MAX: u64 = 200_000;
 
-/// What unfinished runs use up.
+/// A resource that unfinished runs use.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Budget {
     Runs,
@@ -37,7 +37,7 @@ impl Budget {
         }
     }
 
-    /// The most that all triggers together may use, or all callers together.
+    /// Returns the limit for all triggers together, which is also the limit for all callers together.
     fn group_max(self) -> u64 {
         self.max() / 4 * 3
     }
@@ -75,7 +75,7 @@ struct UsedUp {
 #[derive(Default)]
 pub(crate) struct Shares {
     owners: BTreeMap<RunOwner, Share>,
-    /// The sums of all triggers, and of all callers.
+    /// The total use of all triggers, and the total use of all callers.
     groups: [Amounts; 2],
 }
 

@@ -37,7 +37,7 @@ impl State {
             if is_held && !cancelled {
                 break;
             } else if state.is_final() {
-                // It was cancelled before its turn.
+                // The task was cancelled before it was released, so it is counted now.
                 let fails = u32::from(!self.is_excused(task));
                 ended += 1;
                 failed += fails;
@@ -72,7 +72,7 @@ impl State {
         }
     }
 
-    /// Whether its step has released a task, so that a peer may get it.
+    /// Whether a task has been released by its step, so that it may be given to a peer.
     pub(crate) fn is_released(&self, task: &Task) -> bool {
         self.runs
             .by_id
@@ -164,7 +164,7 @@ impl State {
         self.start_next_step(id, index + 1);
     }
 
-    /// What failed, and on how many nodes: "`tidy` failed on 1 of 3, was not begun on 2".
+    /// Describes what failed, and on how many nodes: "`tidy` failed on 1 of 3, was not begun on 2".
     fn why_failed(&self, step: &RunStep) -> String {
         let tasks = self
             .tasks
@@ -196,7 +196,8 @@ impl State {
         format!("`{title}` {how}")
     }
 
-    /// The first host on which a step of a rollout has failed. A count of failures would cover only one batch.
+    /// Returns the first host on which a step of a rollout has failed. The host is named, because a count of failures would cover only one
+    /// batch.
     fn first_failed_host(&self, step: &RunStep) -> Option<Name> {
         if step.part == StepPart::Once {
             return None;

@@ -91,7 +91,7 @@ impl Tables {
         }
     }
 
-    /// Says why a run is about to end.
+    /// Stores the reason why a run is about to end.
     pub(crate) fn set_reason(&mut self, id: RunId, reason: &str) {
         if let Some(run) = self.by_id.get_mut(&id) {
             run.reason = Some(reason.to_string());
@@ -112,7 +112,7 @@ impl Tables {
         }
     }
 
-    /// Gives back to the run's owner the share of a task that has ended.
+    /// Stops counting a finished task against the share of its run's owner.
     pub(crate) fn release_task(&mut self, id: RunId) {
         if let Some(run) = self.by_id.get(&id) {
             self.shares.take(&run.cause.owner(), Budget::Tasks, 1);

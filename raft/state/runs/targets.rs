@@ -13,7 +13,7 @@ use rscaler_model::{
 };
 use rscaler_util::encodings::Missing;
 
-/// The most nodes that a run names as left out.
+/// A run lists at most this many nodes as left out.
 pub(super) const LEFT_OUT_MAX: usize = 100;
 
 /// Why a step has no nodes to run on. The texts are stored in runs.
@@ -72,7 +72,8 @@ impl State {
         Ok(if is_joint || nodes.is_empty() { vec![None] } else { nodes.into_iter().map(Some).collect() })
     }
 
-    /// The nodes of a step that begins now, in their order. Empty if its action needs none, or chooses them.
+    /// Returns the nodes of a step that begins now, in their order. The list is empty if the action needs no nodes, or chooses them
+    /// itself.
     pub(super) fn nodes_of_step(
         &self,
         action: &Action,
@@ -202,7 +203,7 @@ impl State {
     /// Whether the step of a task no longer includes this node.
     fn step_now_leaves_out(&self, task: &Task, node: &Name) -> bool {
         let Some(run) = self.run(task.run) else { return false };
-        // A host that has begun its steps in a rollout takes all of them.
+        // A host that has begun its steps in a rollout runs all of them.
         let progress = run.rollout.as_ref().and_then(|rollout| rollout.hosts.get(node));
         let has_begun = progress.is_some_and(|host| host.changed.is_some());
         match &run.steps[task.step as usize].target {
@@ -215,7 +216,7 @@ impl State {
         }
     }
 
-    /// Whether a task was ended because its node was cordoned. That is no failure of its step.
+    /// Whether a task was ended because its node was cordoned. Such a task does not count as a failure of its step.
     pub(super) fn is_excused(&self, task: TaskId) -> bool {
         self.task(task)
             .is_some_and(|task| task_facts::failure(self, task).as_deref() == Some(&TaskFailure::Cordoned))
@@ -283,7 +284,7 @@ impl State {
         if nodes.is_empty() && *target != Target::Script { Err(TargetError::AllLeftOut) } else { Ok(nodes) }
     }
 
-    /// Whether a target can be resolved, but the start of the run has left out all its nodes.
+    /// Whether a target can be resolved, but the start request has left out all its nodes.
     pub(super) fn start_leaves_out_all(&self, target: &Target, run: &Run) -> bool {
         let Ok(nodes) = self.all_nodes_at(target, run) else { return false };
         *target != Target::Script && !nodes.iter().any(self.start_filter(run, target))
@@ -330,7 +331,8 @@ impl State {
                 Ok(nodes)
             }
             Target::LastNode => {
-                // If the run has failed to add its node, no other node replaces it, because the next steps may set up a new machine.
+                // If the run has failed to add its node, no other node is used instead, because the next steps may be meant to set up a
+                // new machine.
                 if let Some(added) = self.node_added_in(run) {
                     return Ok(vec![self.existing_node_name(&added?)?]);
                 }

@@ -10,7 +10,7 @@ use rscaler_model::{
 };
 
 impl State {
-    /// Starts a run whose task belongs to the session of `peer` at once: the person is connected to that peer, and waits.
+    /// Starts a run, and assigns its task to the session of `peer` at once, because the person is connected to that peer and is waiting.
     pub(crate) fn open_terminal(
         &mut self,
         origin: &Origin,

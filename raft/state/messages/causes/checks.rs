@@ -14,7 +14,7 @@ use crate::samples::{is_plugin, ssh_outages};
 
 /// The planner sees a failed reading within this time, also across a change of leader.
 const NOTICED_WITHIN: Duration = Duration::from_secs(90);
-/// The most checks of a host among which the newest error is chosen.
+/// The newest error of a host is chosen from at most this many of its checks.
 const COMPARED_MAX: usize = 4;
 
 /// Whether an alert is about one check, server or site. The checks that fail with their host share the host's incident.
@@ -146,7 +146,7 @@ fn failed_over_ssh<'a>(state: &'a State, node: &Name) -> impl Iterator<Item = &'
     })
 }
 
-/// The last reading of a check, unless all was well.
+/// Returns the status of a check's last reading. Returns `None` if the reading had no problem.
 pub(super) fn status<'a>(state: &'a State, node: &Name, counter: &Name) -> Option<&'a CheckStatus> {
     let status: &CheckStatus = state.samples.checks().get(&(node.clone(), counter.clone()))?;
     (!status.is_calm()).then_some(status)
@@ -180,7 +180,7 @@ pub(super) fn ssh_worked_at(state: &State, node: &Name) -> Option<Timestamp> {
     failed.take(COMPARED_MAX).filter_map(|((_, counter), _)| worked_at(state, node, counter)).max()
 }
 
-/// The latest time at which the present run of a check's failures can have begun.
+/// Returns the latest time at which a check's present series of failures can have begun.
 pub(super) fn failing_since(state: &State, node: &Name, counter: &Name) -> Option<Timestamp> {
     let status = status(state, node, counter)?;
     let earlier_failures = status.failures_in_row.checked_sub(1)?;

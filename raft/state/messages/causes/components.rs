@@ -25,7 +25,7 @@ const CONTAINER_OF_SERVER: &str = "container";
 const UNIT_TRIGGERS: [&str; 5] = ["stopped-unit", "failed-unit", "crash-loop", "failed-job", "not-running"];
 const DISK_TRIGGERS: [&str; 3] = ["disk-trend", "disk-filling", "disk-full"];
 
-/// Something that can break.
+/// A part of the infrastructure that can fail, and on which other parts may depend.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Component {
     Host(Name),
@@ -33,9 +33,9 @@ pub(super) enum Component {
     Path(Name),
     /// A target that several stored triggers may report: a site or a counter, or the whole host if the text is empty.
     Target(Option<Name>, String),
-    /// A counter at a place.
+    /// The check that a counter makes on a host or for a cluster.
     Check(Place, Name),
-    /// The label `instance` of a probe.
+    /// A probed site, identified by the probe's label `instance`.
     Site(Place, String),
     Server {
         node: Name,
@@ -54,7 +54,7 @@ pub(super) enum Role {
     /// The built-in trigger for failing checks.
     CheckFails,
     HostDown,
-    /// A mount that does not answer also makes the host's reading incomplete.
+    /// A mount does not answer. This also makes the host's reading incomplete.
     DeadMount,
     /// A systemd unit fails. The number is the trigger's position in [`UNIT_TRIGGERS`].
     UnitFails(usize),
@@ -66,7 +66,7 @@ pub(super) enum Role {
     /// Any other trigger of a pack.
     OfServer,
     Conditions,
-    /// Only the signals of its alerts say what they are about.
+    /// A trigger with an expression. Only the signals of its alerts show what they are about.
     Expression,
 }
 
@@ -94,7 +94,7 @@ impl Role {
         }
     }
 
-    /// Whether alerts of this role can be the cause of those of another one.
+    /// Whether alerts of this role can be the cause of alerts of the role `effect`.
     pub(super) fn may_explain(self, effect: Role) -> bool {
         match (self, effect) {
             (Role::UnitFails(own), Role::UnitFails(other))

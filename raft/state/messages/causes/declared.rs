@@ -1,4 +1,5 @@
-//! The dependencies that people declare with `depends_on`. They have the timing of the built-in ones, and no further conditions.
+//! The dependencies that people declare with `depends_on`. They follow the same timing rules as the built-in dependencies, but have no
+//! further conditions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,10 +15,10 @@ use crate::messages::alerts::{self, AlertRow};
 /// Which alerts a cause explains.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Reach {
-    /// All, because its trigger has `per: trigger`.
+    /// The cause explains all alerts, because its trigger has `per: trigger`.
     Everywhere,
     Host(Name),
-    /// Those without a host that have this label `instance`.
+    /// The cause explains the alerts that have no host and have this label `instance`.
     Instance(String),
 }
 
@@ -90,7 +91,7 @@ impl<'a> DeclaredCauses<'a> {
         }
     }
 
-    /// A cause that fires, or that is pending and will fire in time.
+    /// Finds a declared cause for a row. The cause must fire, or be pending and about to fire in time.
     pub(super) fn cause_of(&self, trigger: &Name, key: &AlarmKey, row: &AlertRow) -> Option<Inhibition> {
         let hold = self.state.trigger(trigger).map_or(Duration::ZERO, |spec| spec.hold);
         let began = self.began(trigger, row);

@@ -48,15 +48,16 @@ use crate::State;
 use crate::incidents::Place;
 use crate::triggers::windows::{OpenWindows, WindowTarget};
 
-/// The bounds of the time that an effect gets to recover after its cause. A peer may pause for 30 s before it dials again.
+/// After its cause has ended, an inhibited alert gets a time to recover that lies between these bounds. A peer may pause for 30 s before
+/// it connects again.
 const GRACE_MIN: Duration = Duration::from_secs(30);
 const GRACE_MAX: Duration = Duration::from_secs(120);
 
-/// The alert that is sent in place of another one.
+/// Identifies the alert that is sent in place of an inhibited alert.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Inhibition {
-    /// `None` if the cause is a muted jump host without an alert.
+    /// The trigger of the cause. It is `None` if the cause is a muted jump host without an alert.
     pub(crate) trigger: Option<Name>,
     pub(crate) node: Option<Name>,
     /// When the inhibition expires and the alert is sent. It is set once the cause has ended.
@@ -72,7 +73,7 @@ impl Inhibition {
     }
 }
 
-/// The incident of the cause, for each incident that has sent no message because of it.
+/// Maps each incident that has sent no message because it is inhibited to the incident of its cause.
 pub fn of_incidents(state: &State) -> BTreeMap<u64, u64> {
     let mut causes = BTreeMap::new();
     for ((name, _), row) in state.messages.alerts.iter() {
@@ -125,7 +126,8 @@ pub(super) fn inhibitor<'a>(
     })
 }
 
-/// How often the readings behind an alert come. If the alert names no counter, the most frequent one of its host counts.
+/// Returns the interval of the readings on which an alert is based. If the alert names no counter, it uses the shortest interval on the
+/// alert's host.
 fn reading_interval(state: &State, trigger: &Name, alert: &Alert) -> Duration {
     let signalled = match &alert.signal {
         Some(Signal::Check(Some(counter))) => counter.as_str(),
@@ -172,13 +174,13 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Whether the first message about a row waits for another peer to take over.
+    /// Whether the first message about a row is delayed, because another peer may take over the failing reading.
     pub(super) fn is_disputed(&self, row: &AlertRow) -> bool {
         row.reported == alerts::Phase::Ok
             && row.alert().is_some_and(|alert| self.reachability.is_disputed(alert, row.detail.at))
     }
 
-    /// The built-in cause of a row, or else its `earlier` cause until the `grace` after that has passed.
+    /// Returns the built-in cause of a row. If there is none now, the `earlier` cause still counts until its `grace` has passed.
     pub(super) fn inhibition_of(
         &self,
         row: &AlertRow,
@@ -236,7 +238,7 @@ impl<'a> Search<'a> {
         let evaluation = trigger.expression().map(|expression| expression.interval);
         let round = reading + evaluation.unwrap_or_default();
         let grace = (GRACE_MIN + round * 2).min(GRACE_MAX);
-        // A disk is cleared step by step, and its trend follows slowly.
+        // A disk alert gets at least its trigger's `for`, because a disk is cleared step by step and its trend changes slowly.
         if matches!(self.role, Role::DiskFills(_)) { grace.max(trigger.hold) } else { grace }
     }
 }

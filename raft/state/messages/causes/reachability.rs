@@ -12,7 +12,7 @@ use super::checks;
 use super::components::{Failure, Role};
 use crate::{State, opinions};
 
-/// A takeover needs less time than this. Afterwards an alert counts, whatever other peers say.
+/// After this time an alert counts, whatever other peers report. Another peer needs less time than this to take over the reading.
 const DISPUTE_MAX: Duration = Duration::from_secs(60);
 
 /// If another peer can reach the target, it reports that within this time.
@@ -28,7 +28,7 @@ pub struct Reachability<'a> {
 
 #[derive(Default)]
 struct Sites {
-    /// The counter of each label `instance`.
+    /// Maps each value of the label `instance` to the counter that probes it.
     probes: BTreeMap<String, Name>,
     /// For each counter, the clusters for which it fails or has opinions.
     troubled: BTreeMap<Name, BTreeSet<Name>>,
@@ -42,7 +42,7 @@ struct Finding {
 }
 
 impl<'a> Reachability<'a> {
-    /// Reads nothing but the trigger, so it is cheap.
+    /// Creating this is cheap, because it reads only the trigger.
     pub fn new(state: &'a State, trigger: &Name) -> Reachability<'a> {
         Reachability { state, role: Role::of(state, trigger), sites: OnceCell::new() }
     }
@@ -58,8 +58,8 @@ impl<'a> Reachability<'a> {
             || !found.fails && found.opinions.contains(&Opinion::CutOff)
     }
 
-    /// Whether the repair of an alert that has fired at `due`, after this `hold`, waits for other peers. Unlike a message, it
-    /// has no `group_wait` in which they could try.
+    /// Whether the repair of an alert must wait for the second opinions of other peers. The alert has fired at `due`, after being pending
+    /// for `hold`. Unlike a message, a repair has no `group_wait` in which the peers could try.
     pub(crate) fn delays_repair(&self, alert: &Alert, due: Timestamp, hold: Duration) -> bool {
         let others = self.state.sessions().count().saturating_sub(1);
         let is_early = self.state.clock().wall.since(due) + hold < OPINION_TIME;
@@ -72,7 +72,7 @@ impl<'a> Reachability<'a> {
         self.find(alert).is_some_and(|found| !found.fails || found.opinions.contains(&Opinion::Reaches))
     }
 
-    /// `None` unless the alert is about a reading that peers make.
+    /// Looks up the last reading and the second opinions for an alert. Returns `None` unless the alert is about a reading that peers make.
     fn find(&self, alert: &Alert) -> Option<Finding> {
         let cluster = alert.cluster.as_ref();
         match (Failure::of(self.state, self.role, alert, alert.signal.as_ref())?, &alert.node) {

@@ -15,7 +15,8 @@ use crate::messages::alerts::{self, AlertRow};
 use crate::messages::versioned;
 use crate::samples::is_plugin;
 
-/// The most alerts that are searched for causes, and the most that are kept for one component. Further ones inhibit nothing.
+/// At most `SEARCHED_MAX` alerts are searched for causes, and at most `PER_COMPONENT_MAX` are kept for one component. Further alerts
+/// inhibit nothing.
 const SEARCHED_MAX: usize = 30_000;
 const PER_COMPONENT_MAX: usize = 8;
 /// The built-in trigger and failed runs wait for a pending alert whose `for` is at most this long.
@@ -33,7 +34,7 @@ pub struct Explanation {
     pub is_pending: bool,
 }
 
-/// An alert that depends on something.
+/// An alert that depends on components, so that another alert may inhibit it.
 pub(super) struct Effect<'a> {
     trigger: &'a Name,
     spec: &'a Trigger,
@@ -47,7 +48,7 @@ pub(super) struct Effect<'a> {
 }
 
 impl<'a> Effect<'a> {
-    /// `None` if the alert depends on nothing.
+    /// Returns `None` if the alert depends on no component.
     pub(super) fn new(
         state: &'a State,
         trigger: &'a Name,
@@ -186,7 +187,7 @@ impl Report<'_> {
     fn stands_for(&self, state: &State, effect: &Effect<'_>, component: &Component) -> bool {
         let is_cause = match component {
             Component::Host(host) => self.shows_outage(state, effect, host),
-            // A server that is down says nothing about the check of another one.
+            // An alert about a server that is down does not explain the failing check of another server.
             Component::Check(..) if self.role == Role::ServerDown && server_of(effect.alert).is_some() => {
                 false
             }
@@ -202,7 +203,7 @@ impl Report<'_> {
             | Component::Container(..)
             | Component::Disk(..) => true,
         };
-        // With a `depends_on` in the other direction, the two would inhibit each other.
+        // This alert is not a cause if its trigger has a `depends_on` in the other direction, because the two would inhibit each other.
         is_cause
             && self.fires_in_time(effect)
             && self.reaches_receivers_of(state, effect, component)
@@ -261,8 +262,8 @@ impl Report<'_> {
         is_of_host && worked.zip(began(self.phase)).is_none_or(|(worked, began)| worked <= began + SPREAD)
     }
 
-    /// Whether another trigger says the same right after this one. A much later alert is a deliberate reminder. A muted alert does
-    /// not count here, because people mute a trigger that another one has replaced.
+    /// Whether `effect` is another trigger's alert that reports the same fault right after this one. A much later alert is a deliberate
+    /// reminder. A muted alert does not count here, because people mute a trigger that another one has replaced.
     fn is_repeated_by(&self, state: &State, effect: &Effect<'_>) -> bool {
         let Some((own, other)) = fired(self.phase).zip(fired(effect.phase)) else { return false };
         let is_just_before = (own, self.trigger) < (other, effect.trigger) && other <= own + SPREAD;
@@ -314,7 +315,7 @@ impl Report<'_> {
     }
 }
 
-/// The receivers of an alert that nobody acknowledges, each with its delay after the first message.
+/// Returns the receivers that get an alert if nobody acknowledges it, each with its delay after the first message.
 fn audience(state: &State, trigger: &Name, alert: &Alert) -> BTreeMap<Name, Duration> {
     let notify = state.notify_with_defaults(trigger);
     let mut delays = BTreeMap::new();
@@ -327,8 +328,8 @@ fn audience(state: &State, trigger: &Name, alert: &Alert) -> BTreeMap<Name, Dura
     delays
 }
 
-/// Whether a cause with this `hold` fires, or may delay an effect that has begun at this time. A pending alert that keeps
-/// beginning anew may never fire, so it counts only if it began with the effect.
+/// Whether a cause with this `hold` fires, or may delay an effect that began at the given time. A pending alert that keeps restarting may
+/// never fire, so it counts only if it began together with the effect.
 pub(super) fn fires_in_time(
     cause: Phase,
     hold: Duration,
@@ -339,7 +340,7 @@ pub(super) fn fires_in_time(
     hold <= hold_max && began.is_none_or(|began| since <= began + SPREAD)
 }
 
-/// If an incident reports that its host can't be read: that host, and the jump host at which the connection fails.
+/// If an incident reports that its host can't be read, returns that host and the jump host at which the connection fails.
 pub(in crate::messages) fn hosts_reported_by<'a>(state: &'a State, incident: &'a Incident) -> Vec<&'a Name> {
     let Incident { trigger, alert, is_of_check, .. } = incident;
     let Some(node) = &alert.node else { return Vec::new() };
@@ -397,7 +398,8 @@ impl<'a> CheckCauses<'a> {
         CheckCauses { reports: Reports::new(state, Role::CheckFails, signals), trigger, phases }
     }
 
-    /// The alert that reports the failure of a counter, or of one of its servers, on a host or else for a cluster.
+    /// Finds the alert that reports the failure of a counter, or of one of its servers. It looks on the host if one is given, and
+    /// otherwise on the cluster.
     pub fn of(
         &self,
         counter: &Name,
@@ -405,7 +407,8 @@ impl<'a> CheckCauses<'a> {
         node: Option<&Name>,
         cluster: &Name,
     ) -> Option<Explanation> {
-        // Routes matter only behind a failing jump host, and an unreachable host is critical.
+        // The alert that is built here is critical, because routes matter only behind a failing jump host, and an unreachable host is
+        // critical.
         let labels =
             [(ALERT_NAME, self.trigger.as_str()), ("counter", counter.as_str()), ("severity", "critical")];
         let mut alert =
@@ -415,7 +418,7 @@ impl<'a> CheckCauses<'a> {
         alert.cluster = Some(cluster.clone());
         let key = (Place::of(node, Some(cluster)), counter.clone(), server.map(str::to_string));
         let phase = match self.phases.get(&key) {
-            // A plugin may have warned for days before its host died. The cause has to begin with the outage.
+            // The effect counts from the start of the outage, because a plugin may have warned for days before its host died.
             Some(&Phase::Firing { held_since, since }) => {
                 let outage = node.and_then(|node| checks::failing_since(self.reports.state, node, counter));
                 Phase::Firing { held_since: outage.map_or(held_since, |at| at.max(held_since)), since }

@@ -33,11 +33,11 @@ use crate::triggers::windows::{OpenWindows, WindowTarget};
 /// Why a composed message is not sent now.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Objection {
-    /// All its alerts are muted or explained. It is composed anew when that ends.
+    /// All alerts of the message are muted or explained by other alerts. The message is composed again when that ends.
     Silenced(Silence),
-    /// It is a reminder, and all its incidents are acknowledged. `is_first` if the receiver still lacks the first message.
+    /// The message is a reminder, and all its incidents are acknowledged. `is_first` is set if the receiver still lacks the first message.
     Acknowledged { is_first: bool },
-    /// All its failed runs are muted or explained.
+    /// All failed runs in the message are muted or explained by alerts.
     RunsExplained,
 }
 
@@ -59,7 +59,7 @@ impl Objection {
     }
 }
 
-/// Judges messages against one state, and keeps what several of them need.
+/// Checks messages against one state, and caches the data that several checks need.
 pub(super) struct Check<'a> {
     state: &'a State,
     windows: OnceCell<OpenWindows<'a>>,
@@ -156,7 +156,7 @@ pub fn has_accepted(receiver: &Name, incident: &Incident) -> bool {
     messages.any(|entry| entry.text == receiver.as_str() && entry.outcome == Some(RunState::Succeeded))
 }
 
-/// Whether a receiver only hears of escalations, and somebody has acknowledged this incident.
+/// Whether a receiver is notified only of escalations, and somebody has acknowledged this incident.
 pub(super) fn is_escalation_answered(
     state: &State,
     receiver: &Name,

@@ -12,7 +12,7 @@ use crate::messages::send::line_of;
 
 /// The longest pause between two attempts at a message that is probably outdated.
 const HOLD_MAX: Duration = Duration::from_secs(180);
-/// Hosts that have failed together usually return together, so a few of them are enough to look at.
+/// At most this many alerts of a message are checked. A few are enough, because hosts that have failed together usually return together.
 const ALERTS_CHECKED_MAX: usize = 10;
 
 /// Whether a task would wake people with a late message that the planner is about to withdraw. If a network returns, the receiver

@@ -10,15 +10,15 @@ use super::Check;
 use crate::messages::causes::{self, HOLD_MAX};
 use crate::{State, task_facts};
 
-/// A run with more tasks is not searched, and its failure is sent.
+/// If a run has more tasks than this, they are not searched for causes, and the run's failure is sent.
 const TASKS_MAX: usize = 10_000;
 
 /// Says whether the failure of a run is sent to one receiver. If the verdicts for its hosts differ, the greatest applies.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::messages) enum Verdict {
-    /// It is muted, or the receiver gets an alert that explains it.
+    /// The failure is not sent, because it is muted or the receiver gets an alert that explains it.
     Drop,
-    /// Such an alert is about to fire.
+    /// The failure waits, because an alert that explains it is about to fire.
     Wait,
     Send,
 }

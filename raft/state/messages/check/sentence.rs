@@ -19,7 +19,7 @@ pub fn why_not_notified(state: &State, incident: &Incident) -> Option<String> {
             "Nobody was notified because its trigger has no receiver".to_string()
         }
         (Some(silence), [_, ..], _) => format!("{} because of {silence}", not_notified(&notified, &routed)),
-        // The routes may have changed since.
+        // No receiver is named, because the routes may have changed since the incident was silenced.
         (Some(silence), [], _) if incident.paging.is_none() => {
             format!("Nobody was notified because of {silence}")
         }

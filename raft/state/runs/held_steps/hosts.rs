@@ -28,7 +28,7 @@ pub(in crate::runs) fn hold_on_host(state: &State, id: RunId, host: &Name) -> Op
     (hold != TriggerHold::Drain).then_some(hold)
 }
 
-/// The step that runs or is about to begin. `None` while the hosts of a batch are chosen.
+/// Returns the step that runs or is about to begin. Returns `None` while the hosts of the next batch are being chosen.
 fn present_step(run: &Run) -> Option<&RunStep> {
     if run.rollout.as_ref().is_some_and(|rollout| rollout.batch.is_empty() && !rollout.is_over) {
         return None;
@@ -72,7 +72,8 @@ pub(in crate::runs) fn note_left_out(state: &mut State, id: RunId, left_out: &[L
     }
 }
 
-/// Why the step at `index` waits for a host of its `target`: because it can't leave that host out, or because it has no other.
+/// Returns why the step at `index` waits for a muted or cordoned host of its `target`. It waits if it can't leave that host out, or has no
+/// other host.
 pub(super) fn wait_of_step(state: &State, run: &Run, index: u32, target: &Target) -> Option<StepWait> {
     let step = Some(&run.steps[index as usize]).filter(|step| !state.cleans_up(run, step))?;
     let action = state.plan(&step.plan).filter(|action| action.kind.content().needs_node())?;

@@ -20,7 +20,7 @@ use rscaler_model::{
     Target, When, WindowPart,
 };
 
-/// The most approvals that one tick withdraws.
+/// One tick withdraws at most this many approval requests.
 const WITHDRAWN_MAX: usize = 500;
 
 /// Identifies a concurrency limit that runs share: the name of a trigger, and the name of an action in its steps.
@@ -36,7 +36,7 @@ pub(crate) enum Gate {
 }
 
 impl State {
-    /// Skips or holds a step, or drops its run, if the alert or a mute asks for that. Returns whether it has.
+    /// Skips or holds a step, or drops its run, if the state of the alert or a mute requires it. Returns whether it has done so.
     pub(super) fn hold_step(&mut self, run: &Run, index: u32) -> bool {
         let id = run.id;
         let step = &run.steps[index as usize];
@@ -94,7 +94,7 @@ impl State {
         self.hold_run(run.id, index, wait);
     }
 
-    /// Holds or fails a step if a machine is not ready for it. Returns whether it has.
+    /// Holds or fails a step if a machine is not ready for it. Returns whether it has done so.
     pub(super) fn waits_for_machine(&mut self, run: &Run, index: u32) -> bool {
         let catches_up =
             self.waits_for_catch_up(run).map(|node| Gate::Closed(StepWait::HostCatchingUp(node)));
@@ -106,13 +106,14 @@ impl State {
         true
     }
 
-    /// Ends a run that has done nothing, so it does not count for `give_up`.
+    /// Ends a run that has done nothing, in such a way that it does not count towards `give_up`.
     fn drop_repair(&mut self, run: &Run, reason: &str) {
         self.uncount_repair(run);
         self.drop_run(run.id, reason);
     }
 
-    /// Skips the steps with `when: firing` that wait for an approval although their alerts have ended. They would hold up others.
+    /// Skips the steps with `when: firing` that still wait for an approval although their alerts have ended. Otherwise they would delay
+    /// other runs.
     pub(super) fn withdraw_approvals(&mut self) {
         let needless: Vec<_> = self
             .runs

@@ -45,7 +45,7 @@ impl State {
         self.is_catch_up(task.run) && self.job_of(task.run).is_some()
     }
 
-    /// The other nodes of the cluster, if a task gives its node a release that has left the node out. Empty for a new node.
+    /// If a task installs a release that had left its node out, returns the other nodes of the cluster. The list is empty for a new node.
     pub fn nodes_ahead_of(&self, task: &Task) -> Vec<Name> {
         match &task.node {
             Some(node) if self.is_of_catch_up(task) => {
@@ -65,7 +65,8 @@ impl State {
         was_left_out.then(|| self.nodes_of(cluster).filter(|other| *other != node).cloned().collect())
     }
 
-    /// Leaves the hosts that a task has found dead out of the later steps, unless it has failed in other ways. Returns whether it has.
+    /// Excludes the hosts that a task has found dead from the later steps, unless the task has also failed for other reasons. Returns
+    /// whether it has excluded them.
     pub(in crate::runs) fn leave_out_dead_hosts(&mut self, id: TaskId) -> bool {
         let Some(task) = self.task(id) else { return false };
         let dead = self.dead_hosts_of(task).or_else(|| self.absent_hosts_failing(task));
@@ -91,7 +92,7 @@ impl State {
         has_room
     }
 
-    /// Whether the release of a task goes on without this node, if the task does not reach it.
+    /// Whether a release continues without this node if the task does not reach it.
     pub fn excuses_if_dead(&self, task: &Task, node: &Name) -> bool {
         if !self.has_rotation() {
             return false;

@@ -27,17 +27,17 @@ pub struct StepPreview {
     pub step: RunStep,
     /// The step's action, with the options of the start request applied.
     pub action: Arc<Action>,
-    /// Its nodes in their order, or why it would fail.
+    /// The step's nodes in their order, or the reason why the step would fail.
     pub nodes: Result<Vec<Name>, String>,
     /// The nodes of its target that are not in service.
     pub left_out: Vec<LeftOut>,
     /// Whether the step is skipped, because of check mode or because the start request leaves out all its hosts.
     pub is_skipped: bool,
-    /// For the first step of a rollout: its first batches.
+    /// The first batches of the rollout. They are set only for the first step of a rollout.
     pub batches: Vec<Vec<Name>>,
 }
 
-/// The most batches that a preview names.
+/// A preview lists at most this many batches.
 const BATCHES_SHOWN_MAX: usize = 100;
 
 impl State {
@@ -46,7 +46,7 @@ impl State {
         self.spec(Kind::Job, name)?.get()
     }
 
-    /// The job whose steps a run has.
+    /// Returns the job from which a run got its steps.
     pub fn job_of(&self, id: RunId) -> Option<&Arc<JobRun>> {
         self.run(id)?.job.as_ref()
     }
@@ -62,7 +62,7 @@ impl State {
         runs.filter_map(|(id, run)| Some((&run.job.as_ref()?.name, *id))).collect()
     }
 
-    /// Whether a run of a job only repeats a release for one machine.
+    /// Whether a job's run is a catch-up, which only installs an existing release on one machine.
     pub(crate) fn is_catch_up(&self, id: RunId) -> bool {
         self.run(id).is_some_and(|run| matches!(run.cause, Cause::Scaling { .. }))
     }

@@ -32,7 +32,7 @@ impl State {
         }
     }
 
-    /// Whether a step has hosts, and the start has left out all of them.
+    /// Whether a step has hosts, but the start request has left out all of them.
     pub(in crate::runs) fn is_narrowed_away(&self, run: &Run, action: &Action, target: &Target) -> bool {
         run.job.as_ref().is_some_and(|job| job.choices.narrows())
             && action.kind.content().needs_node()

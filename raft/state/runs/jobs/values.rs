@@ -1,12 +1,12 @@
-//! Gives each script and each `verify` the values of its run, so that nothing has to be declared twice.
+//! Passes the values of a run to each script and each `verify`, so that parameters do not have to be declared twice.
 
 use std::collections::BTreeMap;
 
 use crate::planned_step::Planned;
 use rscaler_model::{Action, ActionKind, Argument, Arguments, Parameter};
 
-/// Lets the scripts of these steps ask for all `parameters` of their job, and for the secret results of earlier steps. A stored
-/// action gets a secret only if it asks for that itself. `given` has the values of the start.
+/// Makes all `parameters` of the job, and the secret results of earlier steps, available to the scripts of these steps. A stored action
+/// gets a secret only if it declares that parameter itself. `given` holds the values of the start request.
 pub(in crate::runs) fn share(
     steps: Vec<Planned>,
     parameters: &[Parameter],

@@ -1,4 +1,4 @@
-//! Chooses the hosts of each batch. They are looked up anew each time, so a host that joins meanwhile gets its turn, too.
+//! Chooses the hosts of each batch. They are looked up again for each batch, so a host that joins during the rollout is included, too.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -242,7 +242,7 @@ impl State {
     }
 }
 
-/// The index of a step whose target has the hosts of the batches.
+/// Returns the index of the first batch step whose target defines the hosts of the batches.
 pub(super) fn first_batch_step(run: &Run) -> Option<u32> {
     let hosts = placement::batch_target(&run.steps)?;
     let index = run.steps.iter().position(|step| step.part != StepPart::Once && step.target == *hosts)?;

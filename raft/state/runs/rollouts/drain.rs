@@ -1,4 +1,5 @@
-//! With `drain`, a host is out of service while a step works on it. It serves during a `verify`, and again before the next batch.
+//! With `drain`, a host is out of service while a step works on it. It serves during a `verify`, and returns to service before the next
+//! batch.
 
 use std::time::Duration;
 

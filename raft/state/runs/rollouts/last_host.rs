@@ -46,7 +46,8 @@ pub fn is_serving(state: &State, host: &Name) -> bool {
     serves(state, host) && !is_rejected(state, host) && verdict::of(state, host) != Verdict::Suspect
 }
 
-/// Whether a host in service does not answer, or is being stopped by AWS. It comes last, because its failure may end the run.
+/// Whether a host in service does not answer, or is being stopped by AWS. Such a host is drained last, because its failure may end the
+/// run.
 fn is_unreachable(state: &State, host: &Name) -> bool {
     let is_silent = verdict::has_failing_reading(state, host) && state.is_silent(host);
     state.is_in_service(host) && (is_silent || *state.attachment(host) == Attachment::Withheld(None))
@@ -72,7 +73,7 @@ pub(in crate::runs) fn skips_drain(
     is_urgent && (is_late || verdict::is_kept(state, host) || waits_only_for_failing(state, host))
 }
 
-/// Why a batch waits for one of its hosts to serve again. A rollback does not wait for a balancer that is down.
+/// Returns why a batch waits for one of its hosts to serve again. A rollback does not wait for a balancer that is down.
 pub(in crate::runs) fn awaited_return(state: &State, run: &Run, host: &Name) -> Option<NotBack> {
     let why = state.not_back(host)?;
     let is_excused = why == NotBack::Unlisted && is_rollback(run) && has_failing_balancer(state, host);

@@ -97,7 +97,8 @@ impl State {
     }
 }
 
-/// Whether a step for only some hosts has yet to be approved. The other hosts must not take the steps after it meanwhile.
+/// Whether a step that runs on only some hosts of each batch still needs its approval. Until it is approved, the other hosts must not run
+/// the later steps.
 fn needs_early_approval(run: &Run, rollout: &Rollout, step: &RunStep) -> bool {
     rollout.stop.is_none()
         && step.when.is_forward()
@@ -106,7 +107,7 @@ fn needs_early_approval(run: &Run, rollout: &Rollout, step: &RunStep) -> bool {
             .is_some_and(|hosts| placement::takes_part_of_batch(step, hosts))
 }
 
-/// The first step that has neither run nor been passed over: of the present batch, or else before or after the batches.
+/// Returns the first step that has neither run nor been skipped. It looks in the present batch, or else before or after the batches.
 fn next_step(run: &Run, rollout: &Rollout) -> Option<u32> {
     let before = run.steps.iter().take_while(|step| step.part == StepPart::Once).count();
     for (index, step) in run.steps.iter().enumerate() {

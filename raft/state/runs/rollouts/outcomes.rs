@@ -16,10 +16,10 @@ use rscaler_model::{
 struct Effect {
     node: Name,
     has_succeeded: bool,
-    /// When it began, if it may have changed the host.
+    /// When the task began. It is set only if the task may have changed the host.
     changed: Option<Timestamp>,
     is_left_out: bool,
-    /// Whether it was cancelled before it began.
+    /// Whether the task was cancelled before it began.
     is_void: bool,
     /// Whether the task is a failed `verify` whose condition was already false before the rollback.
     was_false_before: bool,
@@ -141,7 +141,7 @@ impl State {
             && task.history.iter().all(|attempt| attempt.ran_nothing())
     }
 
-    /// Marks a step that does not run. Hosts that miss a part of the change this way are unfinished.
+    /// Marks a step as skipped. Hosts that miss a part of the change because of this count as unfinished.
     pub(super) fn pass_over(&mut self, id: RunId, index: u32) {
         let Some((run, _)) = self.rollout_of(id) else { return };
         let step = &run.steps[index as usize];
@@ -170,7 +170,7 @@ impl State {
     /// Marks the running hosts of a batch as done or unverified. It is called when the steps of the batch have ended.
     pub(super) fn finish_hosts(&mut self, id: RunId) {
         let Some((run, rollout)) = self.rollout_of(id) else { return };
-        // Without all its steps, such as a `verify`, a host is changed but not done.
+        // A host that has missed one of its steps, such as a `verify`, counts as changed but not as done.
         let has_missed_step = (0..).zip(&run.steps).any(|(index, step)| {
             was_cut_from_batch(run, rollout, step) && !self.is_skipped_in_check(run, index)
         });
@@ -201,7 +201,7 @@ impl State {
         });
     }
 
-    /// Counts a host as failed, and stops the run if that is one too many.
+    /// Counts a host as failed, and stops the run if too many hosts have now failed.
     pub(super) fn fail_host(&mut self, id: RunId, node: &Name) {
         let mut is_too_many = false;
         let was_absent = was_absent(self, id, node);
@@ -284,7 +284,7 @@ impl State {
         }
     }
 
-    /// The alert or failed health check that stops a rollout, in words, and its host.
+    /// Returns a description of the alert or failed health check that stops a rollout, and the affected host.
     fn reason_to_stop_rollout(&self, run: &Run, rollout: &Rollout) -> Option<(String, Name)> {
         let is_watched = rollout.pace.stops_on_alert && rollout.stop.is_none() && !run.cancel_requested;
         if is_watched && let Some((trigger, node)) = self.first_alert_in(rollout) {
@@ -310,7 +310,7 @@ impl State {
         })
     }
 
-    /// Ends a step that only waits: for an approval, a time or a condition. Work on a host goes on to its end.
+    /// Ends a step that is only waiting for an approval, a time or a condition. A step that works on a host continues until it ends.
     fn stop_waiting_step(&mut self, id: RunId, index: u32) {
         let Some(step) = self.run(id).map(|run| &run.steps[index as usize]) else { return };
         let only_waits = step.when.is_forward()

@@ -1,4 +1,4 @@
-//! With a strict `verify`, a changed host serves only while that step watches it, or after it has passed.
+//! With a strict `verify`, a changed host serves only while that step checks it, or after it has passed the check.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ impl State {
     pub(super) fn unverified_hosts(&self, run: &Run) -> BTreeSet<Name> {
         let mut unverified = BTreeSet::new();
         let Some(rollout) = &run.rollout else { return unverified };
-        // The hosts of a batch that rolls back were verified in an earlier one.
+        // A batch that rolls back has no unverified hosts, because they were verified in an earlier batch.
         if rollout.is_rolling_back || !self.drains(run) {
             return unverified;
         }

@@ -51,7 +51,7 @@ pub(in crate::runs) fn split_off_drained(
     run: &Run,
     mut hosts: Vec<Name>,
 ) -> (Vec<Name>, Vec<Name>) {
-    // A release that could reach no host at all waits instead.
+    // If the release would have no host left at all, it waits instead of leaving out the drained hosts.
     let has_other_host = run.rollout.as_ref().is_some_and(|rollout| !rollout.hosts.is_empty())
         || !hosts.iter().all(|host| is_drained_by_waiting_run(state, host));
     if state.cluster_released_by(run).is_none() || !state.drains(run) || !has_other_host {
