@@ -80,7 +80,7 @@ pub struct Peer {
     stop: DropGuard,
     loops: TaskTracker,
     runtime: RaftRuntime,
-    // Last, so that the directory is unlocked only when everything else has ended.
+    // `wal` and `data` come last and are therefore dropped last, so that the directory is unlocked only when everything else has ended.
     wal: Arc<Wal>,
     data: Arc<DataDir>,
 }
@@ -109,13 +109,12 @@ impl PeerSetup {
         Ok(PeerSetup { config, data, listener, addr, declaration: None })
     }
 
-    /// Refuses a directory with the data of a peer or a restore, before any of its keys are overwritten. What an interrupted
-    /// bootstrap or join has left is fine.
+    /// Refuses a directory that contains the data of a peer or of a restore, before any of its keys are overwritten. Files that an
+    /// interrupted bootstrap or join has left are accepted.
     async fn refuse_used(&self) -> Result<(), Error> {
         self.refuse_identity()?;
         let stored = self.data.stored();
-        // Checks the log only if there is one. Opening a log creates it, which would be in the way of a restore if the join
-        // fails.
+        // Checks the log only if it exists. Opening a log creates it, and if the join then failed, that log would block a later restore.
         if first_in(&stored, "log").is_some() {
             let log = WalConfig::new(self.data.path().join("log"));
             let opened = tokio::task::spawn_blocking(move || {
@@ -246,8 +245,8 @@ impl Peer {
         })
     }
 
-    /// Starts the peer that the data directory belongs to. A directory of the first release is converted, for which most
-    /// voters have to be started with this version.
+    /// Starts the peer that the data directory belongs to. A directory of the first release is converted first. The conversion needs a
+    /// majority of the voters to be started with this version.
     ///
     /// # Errors
     /// [`Error`].
@@ -280,7 +279,8 @@ impl Peer {
             }
             set_aside::finish(&setup.data)?;
             setup.refuse_used().await?;
-            // Always uses a new key. With a key from the disk, a peer that has lost its log would get its old number back.
+            // Always generates a new key. With the key from the disk, a peer that has lost its log would get its old number back, although
+            // it has forgotten its votes.
             let applicant = setup.applicant(certificate::generate_key()?);
             let place = declared::find_place(&setup, declaration, &applicant, status).await?;
             match place {
@@ -316,7 +316,7 @@ impl Peer {
         &self.addr
     }
 
-    /// Adds an address at which it looks for peers that do not answer at their recorded ones.
+    /// Adds an address to try when another peer does not answer at its recorded address.
     pub fn look_for_peers_at(&self, addr: &str) {
         self.consensus.look_for_peers_at(addr);
     }
@@ -346,7 +346,7 @@ impl Peer {
         Arc::clone(&self.consensus) as Arc<dyn Engine>
     }
 
-    /// The interface for other packages.
+    /// Returns the handle through which other crates use this peer.
     pub fn handle(&self, blocks: Arc<dyn BlockSource>) -> Handle {
         Handle::new(Arc::clone(&self.replica), self.engine(), blocks, Arc::clone(&self.keyring))
     }
@@ -361,7 +361,7 @@ impl Peer {
         self.space.clone()
     }
 
-    /// How long the syncs of its log take.
+    /// Returns a handle that reports how long the syncs of this peer's log take.
     pub fn sync_times(&self) -> SyncTimes {
         self.wal.sync_times()
     }
@@ -411,7 +411,7 @@ impl Peer {
     pub async fn shutdown(self, grace: Duration) {
         let Peer { consensus, own, stop, loops, runtime, upkeep, wal, data, .. } = self;
         let raft = Arc::clone(&consensus);
-        // Must run on the runtime that has Raft's timers and connections.
+        // The shutdown must run on Raft's runtime, which owns its timers and connections.
         let ended = runtime.handle().spawn(async move { raft.shutdown(grace).await });
         if ended.await.is_err() {
             warn!("Raft did not stop in order");

@@ -14,20 +14,20 @@ use super::{At, SEAL_SAMPLES, SEAL_SPAN_MS, SeriesId, SeriesStore, VALUE_MAX};
 
 /// How long heads stay open after the last late sample. A queue of vmagent pauses for up to a minute before it tries again.
 const HOLD_MS: i64 = 3 * 60_000;
-/// How many more samples a head takes: those of six hours, with one every 5 s.
+/// A head that is held open takes at most this many additional samples. That is enough for six hours with a sample every 5 s.
 const SAMPLES_MAX: u32 = 4_400;
-/// The most bytes of a head, which must fit into a row. Only values with random digits reach this limit.
+/// A head may grow to this many bytes, because it must fit into a row. Only values with random digits reach this limit.
 const BYTES_MAX: usize = 40_000;
-/// The most bytes that one sample is expected to add to a head.
+/// One sample is expected to add at most this many bytes to a head.
 const SAMPLE_BYTES: usize = 12;
 /// A gap among this many of the newest samples suggests that a request has not arrived yet.
 const RECENT: usize = 16;
 /// The longest time that a head spans while it is held open.
 const SPAN_MAX_MS: i64 = 24 * 3_600_000;
-/// The most clients that send a backlog at one time. Further ones must send theirs in order.
+/// The store tracks the backlogs of at most this many clients at a time. Further clients must send their samples in order.
 const CLIENTS_MAX: usize = 256;
 
-/// Until when the heads of each client's series stay open.
+/// For each client, the time until which the heads of its series stay open.
 #[derive(Debug, Default)]
 pub(super) struct Backlogs(BTreeMap<Arc<str>, i64>);
 
@@ -42,7 +42,7 @@ impl Backlogs {
         series.and_then(|series| self.0.get(series.client.as_ref()?)).is_some_and(|until| *until > at.now_ms)
     }
 
-    /// How much older than the newest sample a late one may be.
+    /// Returns by how many ms a late sample may be older than the newest sample of its series.
     pub(super) fn late_span_ms(is_held: bool) -> i64 {
         if is_held { SPAN_MAX_MS } else { SEAL_SPAN_MS }
     }
@@ -52,7 +52,7 @@ impl Backlogs {
         self.0.retain(|_, until| (1..=SEAL_SPAN_MS).contains(&until.saturating_sub(at.now_ms)));
     }
 
-    /// Appends them to the global row. That adds nothing if there are none, so older peers can read the row.
+    /// Appends the backlogs to the global row. If there are none, it appends nothing, so that older peers can still read the row.
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         for (client, until) in &self.0 {
             put_bytes(out, client.as_bytes());
@@ -142,7 +142,7 @@ impl SeriesStore {
 /// In these methods, `usual` is the number of samples and the age at which a head is normally sealed. A head exceeds these
 /// limits only if `may_grow` is true.
 impl Head {
-    /// Whether it must be sealed before it gets a sample with this time.
+    /// Whether the head must be sealed before it gets a sample with the time `t_ms`.
     #[inline]
     pub(super) fn is_too_old_for(
         &self,
@@ -159,8 +159,8 @@ impl Head {
         !stays_open
     }
 
-    /// Whether it must be sealed now. A head that has grown is sealed at a size that depends on its id. Otherwise all heads
-    /// of a client would be sealed at the same time from then on.
+    /// Whether the head must be sealed now. A head that has grown beyond its usual size is sealed at a size that depends on the id of its
+    /// series. Otherwise all heads of a client would be sealed at the same time from then on.
     #[inline]
     pub(super) fn is_full(
         &self,
@@ -175,8 +175,8 @@ impl Head {
         !may_grow || is_at_limit || is_at_seal_size && !is_held()
     }
 
-    /// Whether a head that has just reached its usual size lacks a recent sample. After a short outage, an agent's next
-    /// request may overtake the one that it repeats, before the store knows that there is a backlog.
+    /// Whether a head that has just reached its usual size lacks a recent sample. After a short outage, an agent's next request may arrive
+    /// before the request that it sends again, and the store does not know yet that there is a backlog.
     pub(super) fn awaits_sample(&self, usual: (u32, i64)) -> bool {
         if self.count() != usual.0 {
             return false;

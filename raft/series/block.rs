@@ -16,7 +16,7 @@ use super::{Error, SeriesId};
 pub const BLOCK_VERSION: u8 = 1;
 /// The largest encoded block, in bytes.
 pub const BLOCK_BYTES_MAX: usize = 64 * 1024;
-/// The most samples or rollups in a block.
+/// A block holds at most this many samples or rollups.
 pub const BLOCK_SAMPLES_MAX: usize = 16_384;
 /// All times of samples are below this, so that they fit into the 48 bits that keys have for them.
 pub(super) const TIME_MAX: i64 = 1 << 47;
@@ -54,10 +54,9 @@ impl Resolution {
         }
     }
 
-    /// The time at which readers switch from a block that ends at `end` to a later block that overlaps it. This is the start
-    /// of the first block's last rollup, because the later block may have more samples of that period. Blocks can overlap
-    /// because peers may group the same samples differently when blocks expire, and an interrupted transfer leaves blocks of
-    /// two peers.
+    /// Returns the time at which readers switch from a block that ends at `end` to a later block that overlaps it. This is the start of
+    /// the first block's last rollup, because the later block may have more samples of that period. Blocks can overlap because peers may
+    /// group the same samples differently when blocks expire, and an interrupted transfer leaves blocks of two peers.
     pub(super) const fn cut(self, end: i64) -> i64 {
         end - end.rem_euclid(self.width_ms())
     }
@@ -136,7 +135,7 @@ impl fmt::Display for BlockId {
 /// Metadata of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BlockMeta {
-    /// Also gives the block's series, resolution and start time.
+    /// The id of the block, which contains its series, resolution and start time.
     pub id: BlockId,
     /// Time of the last sample in the block or in its rollups, in ms.
     pub end: i64,
@@ -168,7 +167,7 @@ pub(super) enum Codec {
     Columns = 1,
     /// Rollups as columns; see [`super::encoding::columns`].
     Rollups = 2,
-    /// The same, followed by [`super::encoding::edges`].
+    /// Rollups as columns, followed by their [`super::encoding::edges`].
     RollupsWithEdges = 3,
 }
 

@@ -45,12 +45,12 @@ impl Stored {
     }
 }
 
-/// The stored blocks of a series: one encoded list for each resolution, preceded by its length. The starts and the ends in a
-/// list ascend. Blocks seldom overlap: see [`Resolution::cut`].
+/// The stored blocks of a series. There is one encoded list for each resolution, preceded by its length. The blocks in a list are sorted
+/// by both their start and their end. They seldom overlap: see [`Resolution::cut`].
 #[derive(Debug)]
 pub(super) struct BlockIndex {
     lists: Box<[u8]>,
-    /// The earliest end of a block. Expiry looks at each series every few seconds, and mostly needs no more than this.
+    /// The earliest end of any block. It is cached because expiry checks each series every few seconds, and usually needs only this value.
     oldest_end: i64,
 }
 

@@ -66,17 +66,19 @@ pub(super) struct Entry {
 /// The series of a counter, by node.
 #[derive(Debug, Default)]
 struct OfCounter {
-    /// A queue and not a vector, because old series are removed first, which in a vector would move all others.
+    /// The ids of each node are in a queue, because old series are removed first. Removing the first element of a vector would move all
+    /// others.
     nodes: BTreeMap<Arc<str>, VecDeque<SeriesId>>,
     count: usize,
-    /// How many of them count for quotas.
+    /// How many of the counter's series count for quotas.
     counted: usize,
 }
 
-/// The series of a target by their label sets. Equal exporters share these texts, so a lookup finds them in the processor's cache.
+/// The series of a target, by their label sets. Exporters of the same kind share these texts, so a lookup usually finds them in the
+/// processor's cache.
 pub(super) type Sets = HashMap<Arc<str>, SeriesId, RandomState>;
 
-/// For a series with labels, the key of its target and its label set.
+/// Splits the key of a series with labels into the key of its target and its label set. Returns `None` for other series.
 fn split_set(key: KeyRef<'_>) -> Option<(KeyRef<'_>, &str)> {
     Some((KeyRef { instance: None, ..key }, key.target().and(key.instance)?))
 }
@@ -89,9 +91,10 @@ struct OfNode {
     keys: HashMap<Shared, SeriesId, RandomState>,
     /// The series with labels, by their key without its label set. They are not in `keys`.
     targets: HashMap<Shared, Sets, RandomState>,
-    /// How many series count for each client that pushes them or, if peers collect them, for each counter.
+    /// The number of series that count for quotas, for each client or counter. A pushed series counts for its client, and a collected
+    /// series counts for its counter.
     shares: BTreeMap<Arc<str>, usize>,
-    /// The sum of the shares.
+    /// The sum of the values in `shares`.
     counted: usize,
 }
 
@@ -147,14 +150,14 @@ pub(super) struct Dictionary {
     postings: Postings,
     /// How many series each client has pushed.
     by_client: BTreeMap<Arc<str>, usize>,
-    /// How many clients have each number of series.
+    /// Maps a number of series to the number of clients that have exactly that many.
     client_sizes: BTreeMap<usize, usize>,
     pushed: usize,
     /// How many series count for quotas.
     counted: usize,
     /// How many series would count for quotas if none had ended.
     present: usize,
-    /// The places of former nodes, by the numbers of their departures, and how many series they have together.
+    /// The places of former nodes, keyed by the numbers of their departures. `former_count` is the total number of their series.
     former: BTreeMap<u64, Arc<str>>,
     former_count: usize,
     /// The places of former nodes that have lost their last series in the present entry.
@@ -208,7 +211,7 @@ impl Dictionary {
         &self.postings
     }
 
-    /// The places at which a counter has series, ascending.
+    /// Returns the nodes and other places at which a counter has series, in ascending order.
     pub(super) fn places_of(&self, counter: &str) -> impl Iterator<Item = &Arc<str>> + use<'_> {
         self.by_counter.get(counter).into_iter().flat_map(|of_counter| of_counter.nodes.keys())
     }
@@ -231,8 +234,8 @@ impl Dictionary {
         self.entries.iter_from(from).map(|(id, _)| id)
     }
 
-    /// Adds a series, which `client` pushes if it is given. The caller must have checked that the key is free, and the
-    /// quotas.
+    /// Adds a series. `client` is the client that pushes it, if any. The caller must have checked the quotas, and that no series has this
+    /// key.
     pub(super) fn add(&mut self, key: KeyRef<'_>, born_ms: i64, client: Option<&str>) -> SeriesId {
         let id = SeriesId(self.next);
         self.next += 1;
@@ -363,7 +366,7 @@ impl Dictionary {
     pub(super) fn rename(&mut self, id: SeriesId, key: KeyRef<'_>) {
         let Some(born_ms) = self.entry(id).map(|entry| entry.born_ms) else { return };
         self.remove(id);
-        // It no longer counts for its client: the series that takes over its name will.
+        // The renamed series no longer counts for its client, because the series that takes over its name will count instead.
         self.put(id, key, born_ms, None);
     }
 
@@ -372,7 +375,7 @@ impl Dictionary {
         self.former_count
     }
 
-    /// A series of the former node that has left first.
+    /// Returns one series of the former node that left first.
     pub(super) fn oldest_former(&self) -> Option<SeriesId> {
         self.of_node(self.former.values().next()?).next()
     }

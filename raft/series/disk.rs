@@ -1,7 +1,7 @@
-//! How much disk the samples take, and which of them have to go so that the rest fits into a limit.
+//! Measures how much disk space the samples take, and decides which of them must be deleted so that the rest fits into a limit.
 //!
-//! Peers merge and delete blocks at their own pace, so their figures differ a little. Therefore only the leader measures for
-//! the limit, and all peers learn from the log before which time samples are deleted.
+//! Peers merge and delete blocks at their own pace, so their measurements differ a little. Therefore only the leader checks the limit. It
+//! writes to the log the time before which all peers delete their samples.
 
 use super::Resolution;
 use super::retention::Floors;
@@ -9,11 +9,11 @@ use super::store::SeriesStore;
 
 /// The bytes that one block takes in the index of a segment.
 const INDEX_BYTES: u64 = 20;
-/// What the rows of a series take besides its samples, in bytes.
+/// The rows of a series take this many bytes in addition to its samples.
 const SERIES_BYTES: u64 = 96;
 /// Blocks are added up by periods of this length, in ms. No rollup is shorter.
 const PERIOD_MS: i64 = Resolution::FiveMinutes.width_ms();
-/// The greatest age that is distinguished, in periods: eleven years, which is longer than anything is kept.
+/// Ages are tracked up to this many periods. That is eleven years, which is longer than any data is kept.
 const PERIODS_MAX: i64 = 11 * 366 * 288;
 /// How many groups of series one call of [`SeriesStore::measure`] looks at.
 const GROUPS_MAX: usize = 64;
@@ -33,7 +33,7 @@ pub struct DiskUse {
 }
 
 impl DiskUse {
-    /// A measurement that [`SeriesStore::measure`] has yet to fill.
+    /// Creates an empty measurement, which [`SeriesStore::measure`] then fills.
     pub fn new(now_ms: i64) -> DiskUse {
         DiskUse {
             now: now_ms.div_euclid(PERIOD_MS),
@@ -61,9 +61,9 @@ impl DiskUse {
         self.bytes
     }
 
-    /// The earliest time in ms such that at most `bytes_max` are left if all samples before it are deleted. A block is deleted
-    /// only as a whole, and the open samples of present nodes not at all: if those alone take more, it is the time after the last block. `None` if
-    /// everything fits, or if there are no blocks.
+    /// Returns the earliest time, in ms, such that deleting all samples before it leaves at most `bytes_max`. Blocks are deleted only as a
+    /// whole, and the unsealed samples of present nodes are never deleted. If these samples alone exceed the limit, the result is the time
+    /// after the last block. Returns `None` if everything fits, or if there are no blocks.
     pub fn cut_to(&self, bytes_max: u64) -> Option<i64> {
         let mut left = self.bytes;
         let mut cut = None;
@@ -97,7 +97,7 @@ impl SeriesStore {
             if !series.is_former {
                 used.bytes += rows;
             } else if series.last >= self.kept_since() {
-                // The series is removed with its last sample.
+                // A former node's series is removed when its last sample expires, so its rows count like a block that ends then.
                 used.add_block(series.last, rows);
             }
             used.index_bytes += series.blocks.heap_bytes() as u64;

@@ -8,18 +8,18 @@ use super::record::{GROUP, Sealed, Series};
 use super::store::SeriesStore;
 use super::{BlockId, BlockMeta, DELETIONS_MAX, Resolution, SeriesId};
 
-/// The most bytes that the inputs of a merged block may have. The merged block then stays below [`super::BLOCK_BYTES_MAX`].
-/// Because of this limit, encoders must not change the sizes of blocks: peers of two versions would merge different blocks,
-/// and could not repair each other's.
+/// The inputs of a merge may have at most this many bytes together, so that the merged block stays below [`super::BLOCK_BYTES_MAX`].
+/// Because of this limit, a new version of an encoder must not change the sizes of blocks. Otherwise peers of two versions would merge
+/// different blocks, and could not repair each other's blocks.
 const MERGED_BYTES_MAX: u32 = 40 * 1024;
 const DAY_MS: i64 = 24 * 3_600_000;
 /// Blocks of this tier are not merged further.
 const TIER_MAX: u8 = 3;
-/// The most series that one call of [`SeriesStore::take_jobs`] looks at, since it holds the lock on the state.
+/// One call of [`SeriesStore::take_jobs`] checks at most this many series, because it holds the lock on the state.
 const LOOKED_AT_MAX: usize = 4096;
 
-/// When blocks of a resolution are merged: when there are this many of the same tier, when they have this many samples or
-/// rollups, or when one more block would make the time span too long.
+/// The limits that make a merge due for one resolution. Blocks of the same tier are merged when there are `blocks` of them, when they have
+/// `entries` samples or rollups, or when one more block would make them span more than `span_ms`.
 struct Fan {
     blocks: usize,
     entries: u32,
@@ -41,11 +41,11 @@ impl<'a> DueMerge<'a> {
 }
 
 impl SeriesStore {
-    /// Merged raw blocks have up to 8,640 samples, which is a day with a sample every 10 s. Merged blocks of rollups have a
-    /// week of 5 minutes, or half a year of hours. The time spans are limited because a block is only deleted when all of its
-    /// data has expired.
+    /// Returns the merge limits of a resolution. A merged raw block has up to 8,640 samples, which is a day with a sample every 10 s. A
+    /// merged block of rollups has a week of 5-minute rollups, or half a year of hourly ones. The time spans are limited because a block
+    /// is only deleted when all of its data has expired.
     fn fan(&self, resolution: Resolution) -> Fan {
-        // The larger size is used only once all peers know it, because all peers must merge the same blocks.
+        // The larger size is used only once all peers support it, because all peers must merge the same blocks.
         let hours = if self.rolls_up_all { 4_320 } else { 2_016 };
         match resolution {
             Resolution::Raw => Fan { blocks: 12, entries: 8_640, span_ms: 4 * DAY_MS },
@@ -123,8 +123,8 @@ impl SeriesStore {
         of_series.into_iter().any(|(other, _)| Arc::ptr_eq(other, sealed))
     }
 
-    /// Tells the store that the blocks of a job are stored. From now on queries read them instead of their inputs. They
-    /// do not have to be durable yet, but they must be before the next checkpoint is.
+    /// Tells the store that the blocks of a job are stored. From now on queries read them instead of the job's inputs. The blocks do not
+    /// have to be durable yet, but they must become durable before the next checkpoint does.
     pub fn confirm(&mut self, job: &Job, blocks: &[BlockMeta]) {
         let id = job.series();
         self.keep_for_views(id.0 as usize / GROUP);
@@ -167,7 +167,8 @@ impl SeriesStore {
             if overlaps {
                 let covered = series.take_covered(id);
                 self.deletions.extend(covered);
-                // The new rollups may have the id of those that they replace.
+                // A new block of rollups may have the same id as the block that it replaces, so any pending deletion of that id is
+                // cancelled.
                 self.deletions.retain(|old| blocks.iter().all(|block| block.id != *old));
             }
             if merge.tier.is_some() {
@@ -213,17 +214,17 @@ impl SeriesStore {
         self.touch(id);
     }
 
-    /// Tells the store that a checkpoint up to the log index `index` is durable. Blocks that were sealed before it may now
-    /// be merged. Earlier, a crash could take the peer back to a state in which their samples were in the head.
+    /// Tells the store that a checkpoint up to the log index `index` is durable. Blocks that were sealed before it may now be merged. They
+    /// must not be merged earlier, because a crash could take the peer back to a state in which their samples were still in the head.
     pub fn checkpointed(&mut self, index: u64) {
         self.durable = self.durable.max(index);
         self.candidates.append(&mut self.too_new);
     }
 
-    /// Returns blocks to delete that were newer than the state when the peer started, and were not made again. Applying the
-    /// log makes such blocks again, unless their series is removed first, and then nothing else would delete them. The
-    /// storage must learn of these deletions before it stores another block, because a merge may still make one of them, and
-    /// storing a block cancels its deletion.
+    /// Returns the blocks that must be deleted because they were newer than the state when the peer started, and were not created again.
+    /// Applying the log normally creates such blocks again. If their series is removed first, it does not, and no other code would delete
+    /// them. The storage must learn of these deletions before it stores another block, because a merge may still create one of these
+    /// blocks, and storing a block cancels its deletion.
     pub fn take_not_made_again(&mut self) -> Vec<BlockId> {
         let from = self.ahead.len().saturating_sub(DELETIONS_MAX);
         let candidates = self.ahead[from..].iter().copied();
@@ -244,7 +245,8 @@ impl SeriesStore {
             self.sealing.get(&id).and_then(|sealing| sealing.first()).map(|(sealed, _)| sealed.id.start);
         Resolution::ALL.into_iter().find_map(|resolution| {
             let blocks: Vec<Stored> = series.blocks.of(resolution).collect();
-            // A block is ready if it is before the first head that is not stored yet, and a crash can't undo its sealing.
+            // A block is ready to be merged if it comes before the first sealed head that is not stored yet, and a crash can no longer
+            // undo its sealing.
             let ready = blocks.partition_point(|block| {
                 block.sealed_at <= self.durable && unstored.is_none_or(|start| block.end < start)
             });
@@ -282,15 +284,15 @@ impl SeriesStore {
         let rolled = blocks.partition_point(|block| block.end <= series.rolled_to(coarser));
         let fresh = &blocks[rolled..];
         let floor = self.floors.of(resolution);
-        // Expired blocks are rolled up without a merge. Only those of tier 0 share a job, because the rollups of several
-        // merged blocks might not fit into one block.
+        // Expired blocks are rolled up without being merged. Only blocks of tier 0 share a job, because the rollups of several merged
+        // blocks might not fit into one block.
         let expired = fresh.iter().take(12).take_while(|block| block.end < floor && block.tier == 0).count();
         if expired > 0 {
             let inputs = &fresh[..within_entries(&fresh[..expired])];
             return Some(DueMerge { inputs, tier: None, rolls_up: true });
         }
-        // A merged block is rolled up alone. It was merged while its series had no rollups, or its rollup was lost in a
-        // crash.
+        // A block that was already merged is rolled up alone. This happens if it was merged while its series had no rollups, or if its
+        // rollup was lost in a crash.
         if fresh.first().is_some_and(|block| block.tier > 0) {
             return Some(DueMerge { inputs: &fresh[..1], tier: None, rolls_up: true });
         }
@@ -301,7 +303,7 @@ impl SeriesStore {
     }
 }
 
-/// How many of these blocks fit into one; at least one.
+/// Returns how many of these blocks fit into one block. The result is at least 1.
 fn within_entries(blocks: &[Stored]) -> usize {
     let mut entries = 0;
     let fitting = blocks.iter().take_while(|block| {
@@ -311,7 +313,8 @@ fn within_entries(blocks: &[Stored]) -> usize {
     fitting.count().max(1)
 }
 
-/// How many of the oldest `blocks` are to be merged into one. `None` if one more block could still be added.
+/// Returns how many of the oldest `blocks` should be merged into one. Returns `None` if the merged block would still have room for one
+/// more.
 fn full_run(blocks: &[Stored], fan: &Fan) -> Option<usize> {
     let first = blocks.first()?;
     let mut entries = 0;
@@ -348,15 +351,15 @@ fn mergeable<'a>(blocks: &'a [Stored], resolution: Resolution, fan: &Fan) -> Opt
             return None;
         }
         let run = full_run(rest, fan)?;
-        // Merging is not due yet if only the beginning of the next tier ends the run, and merging a single block gains
-        // nothing.
+        // No merge is due if the run is still short and ends only because the next block has another tier. A run of one block is not
+        // merged either, because that gains nothing.
         let cut = rest.get(run).is_some_and(|next| next.tier != rest[0].tier) && run < fan.blocks;
         (run > 1 && !cut).then(|| &rest[..run])
     })
 }
 
 impl Series {
-    /// Whether it has blocks that were sealed after the log index `index`.
+    /// Whether the series has blocks that were sealed after the log index `index`.
     fn is_sealed_after(&self, index: u64) -> bool {
         Resolution::ALL
             .iter()

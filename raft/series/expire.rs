@@ -9,24 +9,24 @@ use super::store::{FUTURE_MS, SEAL_SAMPLES, SeriesStore};
 use super::{Resolution, Retention, SeriesId, SeriesKey};
 use rscaler_util::work::rows_touched;
 
-/// The most series that one call of [`SeriesStore::expire`] looks at.
+/// One call of [`SeriesStore::expire`] checks at most this many series.
 pub const LOOKED_AT_MAX: usize = if cfg!(test) { 1_024 } else { 8_192 };
-/// The most series that one call seals or removes.
+/// One call of `expire` seals or removes at most this many series.
 pub const EXPIRE_MAX: usize = 1_024;
-/// One call stops deleting blocks after this many.
+/// One call of `expire` stops deleting blocks after it has deleted this many.
 const BLOCKS_MAX: usize = if cfg!(test) { EXPIRE_MAX } else { 6 * EXPIRE_MAX };
 /// In a store with more series than this, checking all of them is a noticeable part of a peer's work.
 const MANY_SERIES: usize = 50_000;
 
-/// The most series that one call of [`SeriesStore::set_future_aside`] sets aside.
+/// One call of [`SeriesStore::set_future_aside`] sets at most this many series aside.
 const SET_ASIDE_MAX: usize = 2_000;
 
-/// A series that gave up its name.
+/// A series that was renamed because its newest sample is far in the future.
 #[derive(Debug)]
 pub struct SetAside {
     /// The id of the old series, not that of its successor.
     pub id: SeriesId,
-    /// The name that it had.
+    /// The key that the series had before it was renamed.
     pub key: Arc<SeriesKey>,
     /// The series that has the name now; absent if there was no memory for one.
     pub successor: Option<SeriesId>,
@@ -53,7 +53,8 @@ impl SeriesStore {
         self.expire_abandoned(at, retention, from, &[])
     }
 
-    /// Whether [`SeriesStore::expire`] may be called less often: it has much to look at, and no series has to make room.
+    /// Whether [`SeriesStore::expire`] may be called less often. This is true if there are many series to check, and none has to be
+    /// removed to make room.
     pub fn may_expire_seldom(&self) -> bool {
         self.count() > MANY_SERIES && self.settings.is_some() && !self.is_filled(48)
     }
@@ -69,7 +70,8 @@ impl SeriesStore {
     ) -> Expired {
         let floors = retention.floors(at.now_ms);
         if self.floors.of(Resolution::Raw) > at.now_ms {
-            // Lowers the floors again: the clock was ahead for so long that present samples would count as expired.
+            // The clock was so far ahead that present samples would count as expired. So the floors (the times before which data is
+            // deleted) are lowered again.
             self.floors = floors;
         }
         self.floors.raise(floors);
@@ -146,7 +148,7 @@ impl SeriesStore {
         (renamed, next)
     }
 
-    /// Whether a series that still takes samples has one after `latest_ms`.
+    /// Whether the series still accepts samples, and has a sample after `latest_ms`.
     fn is_ahead_of(&self, id: SeriesId, latest_ms: i64) -> bool {
         self.series(id).is_some_and(|series| series.last > latest_ms)
             && self.key(id).is_some_and(|key| !key.is_set_aside())

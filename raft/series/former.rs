@@ -1,10 +1,11 @@
-//! The series of former nodes: of those that were removed, or have moved to another cluster.
+//! The series of former nodes. A former node is one that was removed, or has moved to another cluster.
 //!
-//! Such a series takes no more samples, and stays until its retention ends. Its node is replaced by a *place* such as
-//! `web01~17`, where 17 numbers the departure. That is no valid name, so the next `web01` begins with series of its own.
+//! Such a series takes no more samples, and stays until its retention ends. In its key, the node's name is replaced by a *place* such as
+//! `web01~17`, where 17 is the number of the departure. A place is not a valid node name, so the next `web01` begins with series of its
+//! own.
 //!
-//! One entry may remove nodes with a million series, too many to rename at once. So [`SeriesStore::leave`] only notes below
-//! which id the series of a name are former ones, and later ticks rename them. Lookups give the same before and after that.
+//! One entry may remove nodes with a million series, which are too many to rename at once. So [`SeriesStore::leave`] only records an id:
+//! the node's series with lower ids are former ones. Later ticks rename them. Lookups give the same results before and after the renaming.
 
 use std::sync::Arc;
 
@@ -12,8 +13,8 @@ use super::store::SeriesStore;
 use super::{SeriesId, SeriesKey};
 use rscaler_util::work::rows_touched;
 
-/// The most former series that are removed to make room for one new series. One may not free enough, because names differ in
-/// length.
+/// At most this many former series are removed to make room for one new series. Removing one may not free enough memory, because names
+/// differ in length.
 const GIVE_WAY_MAX: usize = 4;
 
 /// The text that replaces the node's name in the keys of a former node's series.
@@ -36,23 +37,24 @@ pub(super) struct Leaving {
     below: SeriesId,
 }
 
-/// What has happened to former series in the present entry.
+/// The changes to former series that the current log entry has caused.
 #[derive(Debug, Default)]
 pub struct FormerChanges {
     pub renamed: Vec<SeriesId>,
-    /// Places whose series are all renamed now, or that have lost their last one.
+    /// The places whose series are now all renamed, or that have lost their last series.
     pub settled: Vec<Arc<str>>,
-    /// How many were removed before their retention ended, to make room.
+    /// How many former series were removed before their retention ended, to make room.
     pub given_way: u64,
 }
 
 impl SeriesStore {
-    /// The id of the next new series. All that exist have lower ones.
+    /// The id that the next new series will get. All existing series have lower ids.
     pub fn next_id(&self) -> SeriesId {
         SeriesId(self.dictionary.next())
     }
 
-    /// Makes the series of `node` with ids under `below` former ones. Numbers must ascend.
+    /// Marks the series of `node` whose ids are lower than `below` as former series. Each call must have a higher `number` than the
+    /// previous one.
     pub fn leave(&mut self, node: &Arc<str>, number: u64, below: SeriesId) {
         self.leaving.entry(Arc::clone(node)).or_default().push(Leaving { number, below });
     }
@@ -78,7 +80,7 @@ impl SeriesStore {
         self.leaving.get(node).and_then(|all| all.last()).map_or(SeriesId(0), |leaving| leaving.below)
     }
 
-    /// The departure for which a series waits to be renamed.
+    /// Returns the number of the departure that covers this series, if the series still waits to be renamed.
     fn leaves_with(&self, node: &str, id: SeriesId) -> Option<u64> {
         self.leaving.get(node)?.iter().find(|leaving| id < leaving.below).map(|leaving| leaving.number)
     }
@@ -94,7 +96,7 @@ impl SeriesStore {
         self.dictionary.former_count()
     }
 
-    /// The key that a series has, or that it waits to get.
+    /// Returns the key of a series. If the series waits to be renamed, returns the key that it will get.
     pub(super) fn final_key(&self, id: SeriesId) -> Option<Arc<SeriesKey>> {
         let key = self.key(id)?;
         Some(match self.leaves_with(&key.node, id) {
@@ -122,18 +124,18 @@ impl SeriesStore {
         ids
     }
 
-    /// Renames a series if it waits for that.
+    /// Renames the series if it is a former series that has not been renamed yet.
     pub(super) fn rename_former(&mut self, id: SeriesId) {
         if let Some(key) = self.final_key(id) {
             self.move_series(id, &key, true);
         }
     }
 
-    /// Gives the series of a departure back to its node, and subtracts them from `left`. Returns false if some remain for a later
-    /// call. The node must get no new series meanwhile.
+    /// Gives the series of a departure back to its node. `left` limits how many are renamed, and is reduced by that number. Returns false
+    /// if some remain for a later call. The node must get no new series meanwhile.
     pub fn return_some(&mut self, node: &str, number: u64, left: &mut usize) -> bool {
-        // Waits until no departure of this node is being renamed. The returned series have low ids, so they would count as
-        // part of it.
+        // Waits until no departure of this node is being renamed. The series that are given back have low ids, so they would count as part
+        // of such a departure.
         if self.leaving.contains_key(node) {
             return false;
         }
@@ -165,7 +167,7 @@ impl SeriesStore {
         self.former_changes.renamed.push(id);
     }
 
-    /// Renames up to `max` of the series that wait for that.
+    /// Renames up to `max` former series that have not been renamed yet.
     pub fn rename_some(&mut self, mut max: usize) {
         while max > 0
             && let Some((node, all)) = self.leaving.first_key_value()
@@ -196,7 +198,7 @@ impl SeriesStore {
         is_removed
     }
 
-    /// Removes former series if there is no room for a new one. They may only use the room that present nodes leave free.
+    /// Removes former series if there is no room for a new series. Former series may only use the room that present nodes leave free.
     pub(super) fn make_room(&mut self) {
         for _ in 0..GIVE_WAY_MAX {
             let is_full =

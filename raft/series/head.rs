@@ -44,7 +44,7 @@ impl Packed {
     }
 }
 
-/// Copies of the newest sealed samples: a [`Packed`] in one allocation.
+/// Holds copies of the newest sealed samples. It stores a [`Packed`] in a single allocation.
 #[derive(Debug, Default)]
 pub(super) struct Tail(Box<[u8]>);
 
@@ -129,7 +129,7 @@ impl Head {
         &self.bytes[..self.stream_bytes]
     }
 
-    /// The byte after which the next sample is written.
+    /// Returns the last byte of the head's buffer, after which the next sample is written.
     #[inline]
     pub(super) fn last_byte(&self) -> u8 {
         self.bytes.last().copied().unwrap_or_default()

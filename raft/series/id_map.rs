@@ -1,4 +1,5 @@
-//! A map from the ids of series. Ids are mostly consecutive, and would leave the nodes of a B-tree half empty.
+//! A map whose keys are series ids. It needs less memory than a B-tree, whose nodes would stay half empty because the ids are mostly
+//! consecutive.
 
 use std::collections::BTreeMap;
 
@@ -29,17 +30,14 @@ fn bit(id: SeriesId) -> u64 {
 }
 
 impl<T> IdMap<T> {
-    /// The number of values.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether there are no values.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// The value of an id.
     pub fn get(&self, id: SeriesId) -> Option<&T> {
         let (present, values) = self.pages.get(&(id.0 / 64))?;
         values.get(position(*present, id).ok()?)

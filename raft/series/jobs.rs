@@ -247,8 +247,8 @@ impl MergeJob {
         let coarser_meta = coarser.map(|resolution| BlockMeta { id: BlockId { resolution, ..id }, ..meta });
         let merged_meta = self.tier.map(|tier| BlockMeta { id: BlockId { tier, ..id }, ..meta });
         let mut blocks = Vec::new();
-        // The coarser block comes first. If the peer crashes when only this one is stored, its inputs count as rolled up,
-        // and no data is missing.
+        // The coarser block is returned first, so it is stored first. If the peer crashes when only that block is stored, the inputs count
+        // as rolled up, and no data is missing.
         if self.resolution == Resolution::Raw {
             let samples = read_samples(&self.inputs, source)?;
             if let Some(meta) = coarser_meta {

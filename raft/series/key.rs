@@ -30,15 +30,16 @@ impl fmt::Display for SeriesId {
     }
 }
 
-/// The name of a series, which identifies it. Ordered by counter, node, JVM, instance.
+/// The name of a series, which identifies it. Keys are ordered by counter, node, JVM and instance.
 ///
-/// The last two fields have their released names, also in a [labelled](super::labelled) series. Make the key of such a series with
-/// [`KeyRef::labelled`], and read it with [`KeyRef::labels`], [`KeyRef::target`] and [`KeyRef::label_set`].
+/// A [labelled](super::labelled) series uses the last two fields for its target and its label set, but the fields keep the names that they
+/// had in earlier releases. Make the key of such a series with [`KeyRef::labelled`], and read it with [`KeyRef::labels`],
+/// [`KeyRef::target`] and [`KeyRef::label_set`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SeriesKey {
     /// The counter that defines what is measured.
     pub counter: Arc<str>,
-    /// The node on which it is measured. A series without a node has the [`cluster_place`] of its cluster, or nothing.
+    /// The node on which the series is measured. For a series without a node, this is the [`cluster_place`] of its cluster, or is empty.
     pub node: Arc<str>,
     /// The JVM on the node, for counters that read JVMs.
     pub jvm: Option<Arc<str>>,
@@ -65,7 +66,7 @@ pub enum Owner<'a> {
     FormerNode(&'a str, u64),
     /// A whole cluster, by its name.
     Cluster(&'a str),
-    /// A sender that is no node, or the control plane itself.
+    /// The series belongs to no node or cluster. It comes from a sender that is not a managed host, or from the control plane itself.
     None,
 }
 
@@ -120,7 +121,7 @@ impl SeriesKey {
         self.parts().target().is_some()
     }
 
-    /// The key as triggers and the routes of counters show it, with its [`KeyRef::instance_text`].
+    /// Returns the key in the form that triggers and the API routes of counters show, with [`KeyRef::instance_text`] as its instance.
     pub fn shown(self: &Arc<Self>) -> Arc<SeriesKey> {
         match self.parts().instance_text() {
             Some(Cow::Owned(text)) => {
@@ -130,7 +131,7 @@ impl SeriesKey {
         }
     }
 
-    /// Whether it counts for quotas. A series that gets no more samples leaves its room to its successor.
+    /// Whether the series counts for quotas. A series that gets no more samples does not count, so that its successor has room.
     pub(super) fn is_counted(&self) -> bool {
         !self.is_set_aside() && !self.is_former()
     }
@@ -146,7 +147,7 @@ impl SeriesKey {
     }
 }
 
-// Must return the same as for `KeyRef`, so that maps of keys can be searched with borrowed names.
+// The hash must equal that of the matching `KeyRef`, so that maps of keys can be searched with borrowed names.
 impl Hash for SeriesKey {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.parts().hash(state);
@@ -167,7 +168,8 @@ pub struct KeyRef<'a> {
 }
 
 impl<'a> KeyRef<'a> {
-    /// The key of a series with labels: those of its target, and its own with the name of the metric.
+    /// Builds the key of a series with labels. `target` holds the labels of its target. `label_set` holds the name of the metric and the
+    /// series' own labels.
     pub fn labelled(counter: &'a str, node: &'a str, target: &'a str, label_set: &'a str) -> KeyRef<'a> {
         KeyRef { counter, node, jvm: Some(target), instance: Some(label_set) }
     }
@@ -182,12 +184,12 @@ impl<'a> KeyRef<'a> {
         Owner::of(self.node)
     }
 
-    /// The name of the metric. Without a label set it is that of the counter.
+    /// Returns the name of the metric. If the series has no label set, this is the name of the counter.
     pub fn metric(self) -> &'a str {
         self.label_set().map_or(self.counter, |set| read_set(set).0)
     }
 
-    /// The name of the metric and all labels but the `node` and `cluster` of the owner, in no order.
+    /// Returns the name of the metric and all labels, except the owner's `node` and `cluster`. The order is unspecified.
     #[inline]
     pub fn labels(self) -> impl Iterator<Item = (&'a str, &'a str)> {
         let jvm = self.jvm.unwrap_or_default();
@@ -218,7 +220,8 @@ impl<'a> KeyRef<'a> {
         self.jvm.filter(|jvm| is_target(jvm))
     }
 
-    /// The name of the metric and the labels that the target does not have, if there is a target.
+    /// Returns the label set: the name of the metric and the labels that are not part of the target. Returns `None` if the series has no
+    /// target.
     #[inline]
     pub fn label_set(self) -> Option<&'a str> {
         self.target().and(self.instance)

@@ -166,7 +166,8 @@ impl SeriesStore {
             }
         }
         for id in self.dictionary.ids().collect::<Vec<_>>() {
-            // Deletes the blocks that lie within another one. Most of them were merged, but not deleted yet.
+            // Deletes the blocks whose time range lies within that of another block. Most of them are inputs of a merge that were not
+            // deleted yet.
             let covered = self.series_mut(id).map(|series| series.take_covered(id));
             self.deletions.extend(covered.into_iter().flatten());
         }
@@ -268,7 +269,7 @@ impl Series {
         Ok(())
     }
 
-    /// Computes the fields that are not in rows because they follow from others.
+    /// Computes the fields that are not stored in rows, because they can be derived from other fields.
     fn finish_load(&mut self) -> Result<(), Bad> {
         let mut samples = self.head.newest(1);
         if samples.times.is_empty() {

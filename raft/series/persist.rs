@@ -27,7 +27,8 @@ pub const DICTIONARY_PREFIX: u8 = b'd';
 pub const INFO_PREFIX: u8 = b'i';
 /// The longest value of a row, in bytes.
 pub const ROW_BYTES_MAX: usize = 48 * 1024;
-/// The most blocks that one checkpoint deletes. After a start it may delete as many more that were not made again.
+/// One checkpoint deletes at most this many blocks. After a start, it may also delete up to this many blocks that applying the log did not
+/// create again.
 pub const DELETIONS_MAX: usize = 100_000;
 
 /// When a row has this length, the next one is started. A new row is also started before an addition that might not fit into

@@ -80,11 +80,10 @@ impl Series {
         }
     }
 
-    /// At how many samples, and at which age in ms, its head is sealed.
+    /// Returns the number of samples and the age in ms at which the head of this series is sealed.
     ///
-    /// The first head of each series is shortened by an amount that depends on its id, so series are sealed at different
-    /// times from then on. The series of a fleet begin together, and sealing them together would stall the peer every few
-    /// hours.
+    /// The first head of each series is shortened by an amount that depends on its id, so series are sealed at different times from then
+    /// on. The series of a fleet begin together, and sealing them together would stall the peer every few hours.
     #[inline]
     pub(super) fn seals_at(&self, id: SeriesId, rules: &Rules) -> (u32, i64) {
         if !self.is_labelled && *rules == Rules::First || self.sealed_to > i64::MIN {
@@ -94,8 +93,8 @@ impl Series {
         (samples, SEAL_SPAN_MS / i64::from(SEAL_SAMPLES) * i64::from(samples))
     }
 
-    /// Whether its last sample is a stale marker, or no sample has come since it was sealed, which happens after six silent
-    /// hours.
+    /// Whether the series has ended. It has if its last sample is a stale marker, or if it got no sample since its head was sealed. A head
+    /// is sealed after six hours without a sample.
     #[inline]
     pub(super) fn has_ended(&self) -> bool {
         is_stale(self.last_value) || self.head.count() == 0 && self.last > i64::MIN
@@ -114,7 +113,7 @@ impl Series {
         samples
     }
 
-    /// Takes out the blocks that lie within another one, and returns them.
+    /// Removes the blocks whose time range lies within that of another block, and returns their ids.
     pub(super) fn take_covered(&mut self, id: SeriesId) -> Vec<BlockId> {
         let mut covered = Vec::new();
         for resolution in Resolution::ALL {
@@ -145,18 +144,18 @@ impl Series {
     }
 }
 
-/// The series whose ids have the same quotient when divided by [`GROUP`].
+/// Up to [`GROUP`] series with consecutive ids. Their ids have the same quotient when divided by the size of a group.
 #[derive(Debug)]
 pub(super) struct Group {
-    /// Boxed, so that one series that lasts does not keep the memory of 63 that are gone.
+    /// Each series is boxed, so that one long-lived series does not keep the memory of 63 removed ones allocated.
     pub(super) slots: [Option<Box<Series>>; GROUP],
     /// Whether it has changed since the last checkpoint read it.
     pub(super) changed: bool,
-    /// The last view for a checkpoint that has read it; see `views`.
+    /// The number of the last checkpoint view that has read this group; see `views`.
     pub(super) drain: u32,
     /// Whether it has changed since the last digest read it.
     pub(super) unhashed: bool,
-    /// The last view for a digest that has read it.
+    /// The number of the last digest view that has read this group.
     pub(super) hashes: u32,
     /// The slots that had a series when the last digest read it, as bits.
     pub(super) hashed: u64,
@@ -189,7 +188,7 @@ impl Group {
 }
 
 impl Series {
-    /// Adds a sample that is not newer than the newest one, and less than `span_ms` older.
+    /// Adds a late sample, which is not newer than the newest sample of the series. It must be less than `span_ms` older than that sample.
     pub(super) fn take_late(&mut self, t_ms: i64, value: f64, span_ms: i64) -> Result<(), Refusal> {
         if t_ms == self.last {
             return Err(Refusal::Duplicate);

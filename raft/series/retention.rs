@@ -56,8 +56,8 @@ impl Floors {
     }
 }
 
-/// Makes the store track the time of its oldest sample, unless it has accepted samples before. Older peers can't read a
-/// global row with that time, so all peers must support it.
+/// Makes the store track the time of its oldest sample, unless it has accepted samples before. Call this only once all peers support it,
+/// because older peers can't read a global row that contains this time.
 pub fn track_oldest_sample(store: &mut SeriesStore) {
     if store.accepted == 0 {
         store.oldest_ms.get_or_insert(i64::MAX);

@@ -14,11 +14,11 @@ pub struct At {
 /// One sample of one series.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Sample {
-    /// The series must exist, or the sample is refused as [`Refusal::UnknownSeries`].
+    /// The series to which the sample belongs. If it does not exist, the sample is refused as [`Refusal::UnknownSeries`].
     pub series: SeriesId,
     /// Its time, in ms since the Unix epoch.
     pub t_ms: i64,
-    /// Refused if it is NaN, or if its absolute value exceeds [`super::VALUE_MAX`].
+    /// The measured value. The sample is refused if this is NaN, or if its absolute value exceeds [`super::VALUE_MAX`].
     pub value: f64,
 }
 

@@ -30,13 +30,12 @@ pub const SEAL_SAMPLES: u32 = 720;
 pub const FUTURE_MS: i64 = 5 * 60_000;
 /// Samples with a greater absolute value are refused, so that no query can have an infinite sum.
 pub const VALUE_MAX: f64 = 1e300;
-/// How many of the newest sealed samples [`SeriesStore::window`] can always return, independent of when their blocks are
-/// stored.
+/// [`SeriesStore::window`] can always return this many of the newest sealed samples, no matter when their blocks are stored.
 pub const TAIL_SAMPLES: usize = 60;
-/// How many series [`SeriesStore::prefetch`] should get at once. They fit into the first cache of a processor.
+/// Pass this many series to [`SeriesStore::prefetch`] at once. So many fit into the L1 cache of a processor.
 pub const PREFETCHED: usize = 64;
-/// How many sealed samples a series with labels keeps in memory. They only give its last value and its interval, since no
-/// command reads its past.
+/// A series with labels keeps only this many sealed samples in memory. They are needed only for its last value and its interval, because
+/// no command reads its older samples.
 pub(super) const LABELLED_TAIL_SAMPLES: usize = 3;
 /// How many groups of series one call of [`SeriesStore::add_status`] looks at.
 const STATUS_GROUPS: usize = 256;
@@ -74,18 +73,19 @@ pub struct SeriesStore {
     pub(super) merging: BTreeSet<SeriesId>,
     /// Blocks that are to be deleted from storage.
     pub(super) deletions: VecDeque<BlockId>,
-    /// Blocks that existed when the store was loaded, but were sealed after the checkpoint that it was loaded from. With the
-    /// log index at which they were sealed.
+    /// The blocks that existed when the store was loaded, but were sealed after the checkpoint that it was loaded from. Each is paired
+    /// with the log index at which it was sealed.
     pub(super) ahead: Vec<(u64, BlockId)>,
     /// Log index of the last durable checkpoint.
     pub(super) durable: u64,
     /// Sum of the hashes of all samples that were ever sealed.
     pub(super) sealed_hash: u64,
     pub(super) accepted: u64,
-    /// No sample that was ever accepted is older. Known only after [`crate::track_oldest_sample`].
+    /// A lower bound for the times of all samples that were ever accepted. It is known only after [`crate::track_oldest_sample`] was
+    /// called.
     pub(super) oldest_ms: Option<i64>,
     pub(super) refused: Refused,
-    /// Series that were created since the last checkpoint, and those that were removed.
+    /// The series that were created since the last checkpoint. `removed` has the series that were removed.
     pub(super) made: BTreeSet<SeriesId>,
     pub(super) removed: BTreeSet<SeriesId>,
     /// Series that were renamed since the last checkpoint.
@@ -94,10 +94,10 @@ pub struct SeriesStore {
     pub(super) persisted_global: Vec<u8>,
     pub(super) views: Views,
     pub(super) rules: Rules,
-    /// See [`SeriesStore::roll_up_all`].
+    /// Whether series with labels get rollups, and rollups get edges; see [`SeriesStore::roll_up_all`].
     pub(super) rolls_up_all: bool,
     pub(super) raw_only: Vec<Box<str>>,
-    /// See [`SeriesStore::limit_live_series`].
+    /// The limits that [`SeriesStore::limit_live_series`] has set, if it was called.
     pub(super) settings: Option<Settings>,
     pub(super) backlogs: Backlogs,
     /// Quotas that replace those of the rules. Only tests set them.
@@ -105,7 +105,8 @@ pub struct SeriesStore {
     pub(super) reserved: Reserved,
     /// The number of samples in all heads.
     pub(super) open_samples: u64,
-    /// The departures of each name whose series are not all renamed, the oldest first. The state stores them.
+    /// For each node name, the departures whose series are not all renamed yet, the oldest first. They are persisted by the replicated
+    /// state, and not by this store.
     pub(super) leaving: BTreeMap<Arc<str>, Vec<Leaving>>,
     pub(super) former_changes: FormerChanges,
 }
@@ -180,7 +181,7 @@ impl SeriesStore {
         self.add_new(at, key, client)
     }
 
-    /// Adds a series if there is memory for it, whatever the quotas of its node, counter and client say.
+    /// Adds a series if there is memory for it. The quotas of its node, counter and client are not checked.
     pub(super) fn add_new(
         &mut self,
         at: At,
@@ -245,7 +246,7 @@ impl SeriesStore {
         self.dictionary.count_of_counter(counter)
     }
 
-    /// The names of all counters that have series, ascending. Some may be deleted.
+    /// Returns the names of all counters that have series, in ascending order. Some of these counters may have been deleted.
     pub fn counters(&self) -> impl Iterator<Item = &Arc<str>> {
         self.dictionary.counters()
     }
@@ -304,8 +305,8 @@ impl SeriesStore {
         self.rolls_up_all
     }
 
-    /// Ends a series with a stale marker, unless it has one or a newer sample. Only PromQL sees the marker of a series without
-    /// labels.
+    /// Ends a series with a stale marker, unless it already ends with a marker or has a sample at `t_ms` or later. If the series has no
+    /// labels, only PromQL sees the marker.
     pub fn end(&mut self, at: At, id: SeriesId, t_ms: i64) {
         if self.live_at(id).is_some_and(|last| last < t_ms) {
             let _ = self.add(at, id, t_ms, STALE, true);
@@ -337,7 +338,7 @@ impl SeriesStore {
         let is_held = || has_room && backlogs.holds(at, dictionary.entry(id));
         let is_verbatim = series.is_labelled || is_marker;
         let usual = series.seals_at(id, &self.rules);
-        // Turns negative zero into zero, because it can't be stored as an integer.
+        // Turns negative zero into zero, because negative zero can't be stored as an integer.
         let value = if is_verbatim { value } else { value + 0.0 };
         let added = if value.is_nan() && !is_verbatim {
             Err(Refusal::NotANumber)
@@ -411,8 +412,8 @@ impl SeriesStore {
     pub fn latest(&self, id: SeriesId) -> Option<(i64, f64)> {
         let series = self.series(id)?;
         if is_stale(series.last_value) && !series.is_labelled {
-            // Returns the sample before the marker, which is never a marker itself. Mostly this needs only the samples that
-            // are not packed yet.
+            // Returns the sample before the marker. That sample is never a marker itself. Usually it is found among the samples that are
+            // not packed yet.
             let Samples { times, values } = series.head.newest(2);
             let before = (times.len() == 2).then(|| (times[0], values[0]));
             return before.or_else(|| self.window(id, i64::MIN, i64::MAX).pop());
@@ -420,14 +421,14 @@ impl SeriesStore {
         (series.last > i64::MIN).then_some((series.last, series.last_value))
     }
 
-    /// Samples of a series must have this time or a later one, because older samples are sealed.
+    /// Returns the earliest time that a new sample of this series may have. The samples before that time are sealed.
     pub fn takes_from(&self, id: SeriesId) -> i64 {
         self.series(id).map_or(i64::MIN, |series| series.sealed_to.saturating_add(1))
     }
 
-    /// The recent samples of a series with `from <= time < to`, the oldest first. These are the samples of the head and the
-    /// last [`TAIL_SAMPLES`] sealed ones. They are the same on every peer at the same log index, so commands may depend on
-    /// them when they are applied. Neither holds for the sealed samples of series with labels.
+    /// Returns the recent samples of a series with `from <= time < to`, the oldest first. These are the samples of the head and the last
+    /// [`TAIL_SAMPLES`] sealed ones. They are the same on every peer at the same log index, so commands may depend on them when they are
+    /// applied. A series with labels is an exception: it keeps fewer sealed samples, and these may differ between peers.
     pub fn window(&self, id: SeriesId, from: i64, to: i64) -> Vec<(i64, f64)> {
         let Some(series) = self.series(id) else { return Vec::new() };
         let Samples { times, values } = series.recent(from, to);

@@ -1,8 +1,8 @@
-//! Reads what has changed in the store in parts, while new samples are added: for a checkpoint (see `persist`) and for a
-//! digest.
+//! Reads the changes of the store in small parts, while new samples are still being added. Checkpoints (see `persist`) and digests use
+//! this.
 //!
-//! A view shows the store as it was when the view began, which takes constant time. Each group records the last view that
-//! has read it. Before a group changes that the view has not read yet, it is read for the view.
+//! A view shows the store as it was when the view began. Beginning a view takes constant time. Each group records the last view that has
+//! read it. If a group is about to change and the view has not read it yet, the group is first read for the view.
 
 use std::collections::BTreeSet;
 
@@ -21,13 +21,13 @@ pub(super) struct Views {
     /// Numbers of the last view for a checkpoint and of the last one for a digest.
     pub(super) drain: u32,
     pub(super) hashes: u32,
-    /// The next group that each of them reads.
+    /// The next group that the checkpoint's view reads. `next_hashed` is the same for the digest's view.
     next_drained: usize,
     next_hashed: usize,
-    /// The results of groups that were read early because they changed.
+    /// The rows of groups that were read early because they were about to change.
     rows: Vec<RowChange>,
     hashed: Vec<(SeriesId, Option<u64>)>,
-    /// Series whose dictionary rows the checkpoint still has to write, and to delete.
+    /// The series whose dictionary rows the checkpoint still has to write. `removed` has those whose rows it has to delete.
     made: BTreeSet<SeriesId>,
     removed: BTreeSet<SeriesId>,
 }
@@ -91,8 +91,8 @@ impl SeriesStore {
         taken
     }
 
-    /// Appends the next rows of the view to `out`. Takes about as long as reading `max` rows of other tables. Returns the
-    /// work that was done in such rows, which is 0 if everything has been read.
+    /// Appends the next rows of the view to `out`. This takes about as long as reading `max` rows of other tables. Returns the work that
+    /// was done, measured in such rows. The result is 0 if everything has been read.
     pub fn read_drain(&mut self, max: usize, out: &mut Vec<RowChange>) -> usize {
         let mut work = self.views.rows.len();
         out.append(&mut self.views.rows);

@@ -17,8 +17,8 @@ use rscaler_codec::FormatKind;
 
 /// The schema that this version writes.
 const SCHEMA: u16 = 6;
-/// The encrypted keyring is stored as a section with this offset, and not as a new kind of piece. So the command line of
-/// earlier releases, which verifies each backup that it downloads, can decode the piece and counts it.
+/// The encrypted keyring is stored as a section with this offset, and not as a new kind of piece. The command line of earlier releases
+/// verifies each backup that it downloads, and in this form it can still decode and count the piece.
 const KEYRING_OFFSET: u64 = u64::MAX;
 
 /// One piece of a backup. The order of the variants is part of the format: only append.
@@ -79,7 +79,7 @@ fn encode(piece: &Piece) -> Result<Vec<u8>, rscaler_codec::Error> {
     Ok(out)
 }
 
-/// The bytes of a backup of `snapshot`, piece by piece. Each step reads from disk.
+/// Returns the bytes of a backup of `snapshot`, piece by piece. Each step of the iterator reads from disk.
 pub fn pieces(
     control_plane: ControlPlaneId,
     snapshot: &SnapshotHandle,
@@ -87,7 +87,7 @@ pub fn pieces(
     pieces_with(control_plane, snapshot, None)
 }
 
-/// Like [`pieces`], with the keyring as it was encrypted for the recovery key.
+/// Works like [`pieces`], and can also include the keyring, encrypted for the recovery key.
 pub(crate) fn pieces_with(
     control_plane: ControlPlaneId,
     snapshot: &SnapshotHandle,
@@ -139,7 +139,7 @@ impl<R: Read> Peeked<R> {
     pub fn encrypted_keyring(&mut self) -> Result<Option<Vec<u8>>, Error> {
         let mut reader = match Reader::begin_with_schema(self, SCHEMA) {
             Ok((reader, ..)) => reader,
-            // A header with another schema is taken for that of the first release, whose backups have no keyring.
+            // A header with another schema is assumed to come from the first release, whose backups have no keyring.
             Err(Error::Format(_)) => return Ok(None),
             Err(error) => return Err(error),
         };
@@ -149,7 +149,7 @@ impl<R: Read> Peeked<R> {
         }
     }
 
-    /// The backup from its first byte on.
+    /// Returns a reader for the whole backup, including the bytes that were already read.
     pub fn whole(self) -> impl Read + use<R> {
         Cursor::new(self.read).chain(self.rest)
     }

@@ -25,8 +25,8 @@ use rscaler_model::secrets::{Keyring, SecretBytes};
 use rscaler_model::{Neighbour, PeerId};
 use rscaler_util::durable;
 
-/// The format of the identity file. This file is read before any other, so it is raised only with a conversion of the whole
-/// directory. Formats that the store converts by itself have the version of the checkpoint instead.
+/// The version of the identity file's format. This file is read before any other, so the version is raised only when the whole directory
+/// has to be converted. For formats that the store converts by itself, the version of the checkpoint is raised instead.
 pub(crate) const IDENTITY_SCHEMA: u16 = 7;
 const NEIGHBOURS_SCHEMA: u16 = 1;
 const IDENTITY_FILE: &str = "identity";
@@ -78,7 +78,7 @@ pub enum Error {
 pub struct ControlPlaneId(pub u128);
 
 impl ControlPlaneId {
-    /// A new one.
+    /// Generates a new random id.
     ///
     /// # Errors
     /// [`secrets::Error::NoRandom`].
@@ -116,7 +116,7 @@ pub fn is_taken(data_dir: &Path) -> bool {
 pub struct Identity {
     /// The control plane that the peer belongs to.
     pub control_plane: ControlPlaneId,
-    /// Its number. Numbers are never reused.
+    /// The number of the peer. Numbers are never reused.
     pub peer: PeerId,
     /// The name under which it was admitted.
     pub name: String,
@@ -127,11 +127,11 @@ pub struct Identity {
 /// How a peer was created.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Origin {
-    /// As the first peer of a new control plane.
+    /// It was created as the first peer of a new control plane.
     Bootstrap,
     /// It joined an existing control plane.
     Join,
-    /// As the first peer of a control plane that was restored from a backup.
+    /// It was created as the first peer of a control plane that was restored from a backup.
     Restore,
 }
 
@@ -164,18 +164,17 @@ impl DataDir {
             Err(TryLockError::Error(error)) => return Err(io_error("lock", &lock_path)(error)),
         }
         create_private_dir(&path.join("tls"))?;
-        // Restricts the subdirectories even if somebody else created them, because other users may be able to enter the data
-        // directory itself.
+        // Makes the subdirectories private even if they already exist, because other users may be able to enter the data directory itself.
         OWN_DIRS.iter().try_for_each(|dir| make_private(&path.join(dir)))?;
         Ok(DataDir { path, _lock: lock })
     }
 
-    /// The directory that holds all files of this peer.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The content of the subdirectories for the log and the state. `log` may be a link to another disk, or a mount point.
+    /// Lists the files and folders inside the subdirectories for the log and the state. `log` may be a link to another disk, or a mount
+    /// point.
     pub fn stored(&self) -> Vec<PathBuf> {
         let dirs =
             OWN_DIRS.iter().filter(|dir| **dir != "tls").flat_map(|dir| self.path.join(dir).read_dir());
@@ -239,7 +238,7 @@ impl DataDir {
         Ok(rscaler_codec::decode(FormatKind::Identity, NEIGHBOURS_SCHEMA, &bytes).unwrap_or_default())
     }
 
-    /// Saves who the other peers are.
+    /// Saves the addresses and key fingerprints of the other peers.
     ///
     /// # Errors
     /// [`Error::Io`].

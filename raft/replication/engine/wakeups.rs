@@ -7,7 +7,8 @@ use tokio::time::{Instant, Sleep};
 
 static ORIGIN: OnceLock<Instant> = OnceLock::new();
 
-/// From now on, pauses end at multiples of their period. Simulations don't call this, because their clocks start anew.
+/// Makes all later pauses end at multiples of their period, so that loops wake up together. Simulations don't call this, because each of
+/// them starts a new clock.
 pub(crate) fn align() {
     ORIGIN.get_or_init(Instant::now);
 }

@@ -22,7 +22,7 @@ use rscaler_model::{JoinToken, Neighbour, PeerId, PeerRole};
 use rscaler_state::State;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// The life of the token with which a declared peer is admitted. It is used at once.
+/// The token with which a declared peer is admitted is valid for this many ms. It is used immediately.
 const DECLARED_TOKEN_MS: u32 = 30_000;
 
 /// Admits peers that have a valid join token, or the secret of the declared peers.
@@ -113,14 +113,14 @@ impl Admitter {
         })
     }
 
-    /// The declaration, if this is the hash of its token for members.
+    /// Returns the declaration if `token` is the hash of the declaration's member token.
     fn declaration_of(&self, token: &[u8; 32]) -> Option<&Declaration> {
         self.declaration.as_deref().filter(|declaration| declaration.member_token().hash() == *token)
     }
 
-    /// Does what an operator would do: removes the peer that had this address and has lost its data, and admits the new one
-    /// with a new token. The new peer gets a new number, because it has forgotten its votes. It may repeat its request after
-    /// any step.
+    /// Admits a declared peer in the same way as an operator would. It removes the peer that had this address and has lost its data, and
+    /// admits the new peer with a new token. The new peer gets a new number, because it has forgotten its votes. It may repeat its request
+    /// after any step.
     async fn admit_declared(&self, declaration: &Declaration, join: &Join) -> Result<PeerId, Failure> {
         let addr = &join.peer_addr;
         if !declaration.others().any(|other| other == addr) {
@@ -171,7 +171,7 @@ impl Admitter {
         Ok(())
     }
 
-    /// Returns the hash of a new token whose secret nobody gets.
+    /// Creates a join token and returns its hash. The token's secret is not given to anybody.
     async fn create_token(&self, role: PeerRole) -> Result<[u8; 32], Failure> {
         let token = join_token::JoinToken::generate().map_err(|error| not_yet(error.to_string()))?;
         let proof = token.seal_proof(&self.keyring.now()).map_err(|error| not_yet(error.to_string()))?;
@@ -180,7 +180,7 @@ impl Admitter {
         Ok(token.hash())
     }
 
-    /// Looks up a token without writing to the log, so that clients without a token can't fill it.
+    /// Looks up a token without writing to the log, so that clients without a token can't fill the log.
     async fn look_up(&self, token: &[u8; 32]) -> Result<Arc<JoinToken>, Failure> {
         if let Some(known) = self.known_token(token) {
             return Ok(known);
@@ -217,7 +217,7 @@ impl Admitter {
     }
 }
 
-/// The command that admits a peer. It needs no request id: applying it twice gives the same answer.
+/// Builds the command that admits a peer. The command needs no request id, because applying it twice gives the same answer.
 fn admit(token: [u8; 32], join: &Join) -> Command {
     Command::AdmitPeer {
         token: Some(token),

@@ -71,7 +71,7 @@ impl Backups {
         crate::engine::backup::pieces(self.control_plane, snapshot)
     }
 
-    /// Like [`Backups::pieces`], with the keyring as it was encrypted for the recovery key.
+    /// Works like [`Backups::pieces`], and can also include the keyring, encrypted for the recovery key.
     ///
     /// # Errors
     /// [`crate::engine::backup::Error`].

@@ -43,10 +43,10 @@ pub enum Error {
         "{0} is not an address that other peers can connect to: set the one at which they reach this peer (`--peer-advertise`)"
     )]
     NoAddress(SocketAddr),
-    /// The operating system gave no threads.
+    /// The operating system could not start a thread.
     #[error("could not start threads")]
     Threads(#[source] std::io::Error),
-    /// The system gave no random bytes, or a secret can't be opened.
+    /// The operating system could not provide random bytes, or a secret can't be decrypted.
     #[error(transparent)]
     Secrets(#[from] secrets::Error),
     /// The peer's key or certificate can't be used.
@@ -55,7 +55,7 @@ pub enum Error {
     /// TLS can't be set up.
     #[error(transparent)]
     Tls(#[from] tls::Error),
-    /// It was not admitted.
+    /// The peer was not admitted to the control plane.
     #[error("could not join the control plane")]
     Join(#[from] join::Error),
     /// The stored log or state can't be opened.

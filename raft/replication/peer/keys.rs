@@ -16,7 +16,7 @@ use rscaler_handle::{Engine, EngineError};
 use rscaler_model::PeerId;
 use rscaler_model::secrets::{self, Keyring};
 
-/// How often the keys are checked, in addition to each change.
+/// The keys are checked after each change, and also at this interval.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// How long another peer may take to send its keyring.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(3);
@@ -62,7 +62,7 @@ impl LoopContext {
         }
     }
 
-    /// Does everything that can be done now. After an error, call this again soon.
+    /// Takes all steps that are possible now to bring the keyring up to date. After an error, call this again soon.
     async fn update_keys(&self) -> Result<(), KeyError> {
         let own = self.identity.peer;
         let (keys, reported) =
@@ -72,8 +72,8 @@ impl LoopContext {
 
         let is_made = !keys.is_changing() || keys.wanted_digest.is_some();
         if !is_made {
-            // A key that this peer made before an interruption is used again. If several peers made one, the first that
-            // is reported in the log counts.
+            // If this peer made a key before it was interrupted, it reuses that key. If several peers made a key, the first one that is
+            // reported in the log is used.
             let leads = self.consensus.leadership().borrow().is_local();
             if leads && !has_key(&keyring, keys.wanted, None) {
                 let made = keyring.with_new_key(keys.wanted)?;
@@ -110,8 +110,8 @@ impl LoopContext {
         Ok(())
     }
 
-    /// Asks the peers that should have this key. Returns this peer's keyring together with all keys of the first that
-    /// has it.
+    /// Fetches a key from the peers that should have it. Returns this peer's keyring, extended by all keys of the first peer that has the
+    /// key.
     async fn fetch(&self, key: u32, digest: Option<[u8; 32]>) -> Result<Keyring, KeyError> {
         let holders: Vec<PeerId> = self.replica.read(|state| {
             let others = state.peers().filter(|(id, _)| *id != self.identity.peer);

@@ -128,7 +128,7 @@ impl LoopContext {
 
     async fn try_admit_first_peer(&self) -> Result<(), BootstrapError> {
         let deadline = Instant::now() + TIMEOUT;
-        // Set the replicated clock first. Otherwise the next entries would have a time at the beginning of the epoch.
+        // Sets the replicated clock first. Otherwise the next entries would have times near the Unix epoch.
         let wall = wall_clock();
         let term = self.consensus.leadership().borrow().term;
         let tick = Command::Tick { term, first: false, delta_ms: 0, wall };
@@ -141,7 +141,7 @@ impl LoopContext {
             key: self.key,
             feature_level: self.feature_level,
         };
-        // It needs no request id: applying it twice gives the same answer.
+        // The command needs no request id, because applying it twice gives the same answer.
         submit(&self.consensus, None, admit, deadline).await??;
         Ok(())
     }
@@ -237,8 +237,8 @@ impl LoopContext {
         }
     }
 
-    /// The leader's loop that records in the state which entries each peer has on its disk. With that record any later
-    /// leader, too, can refuse a peer that comes back with fewer.
+    /// This loop runs on the leader, and records in the state which entries each peer has on its disk. With that record, any later leader
+    /// can also refuse a peer that comes back with fewer entries.
     async fn record_acknowledged(self: Arc<Self>) {
         loop {
             wakeups::next(RECORD_INTERVAL).await;
@@ -309,11 +309,11 @@ impl LoopContext {
         )
     }
 
-    /// Returns the reason once this peer must accept that it was removed.
+    /// Waits until this peer must accept the reports that it was removed, and returns the reason.
     ///
-    /// A peer that has worked with a majority for a while accepts it only from more than half of the others: a single
-    /// one may have been recovered by mistake while it was cut off. A peer that has just started accepts it from any
-    /// other: most peers may have been down while a survivor was recovered, and there must not be two control planes.
+    /// A peer that has worked with a majority for a while needs reports from more than half of the other peers, because a single peer may
+    /// have been recovered by mistake while it was cut off. A peer that has just started accepts the report of any one peer. Most peers
+    /// may have been down while a survivor was recovered, and there must not be two control planes.
     async fn reported_removal(&self) -> String {
         let mut decides_since = None;
         let mut is_settled = false;
@@ -353,7 +353,8 @@ impl LoopContext {
         }
     }
 
-    /// Checks the free space as well, because sled panics when the disk is full instead of reporting it.
+    /// Decides whether a failure was caused by a full disk. It also checks the free space, because sled panics when the disk is full
+    /// instead of reporting it.
     fn why_it_failed(&self, failure: &Failure) -> Stopped {
         let is_disk_full = failure.is_disk_full
             || free_bytes(self.data.path()).is_ok_and(|free| free < SpaceWatch::START_BYTES);

@@ -36,13 +36,13 @@ const READ_BYTES_MAX: usize = 1 << 20;
 /// The folder of the log that is made from a damaged one.
 const SALVAGED_LOG: &str = "log.salvaged";
 
-/// What a damaged log has lost beyond [`Survivor::last`].
+/// Describes the entries after [`Survivor::last`] that a damaged log has lost.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct LogDamage {
-    /// How many entries are known to have followed.
+    /// The number of entries that are known to be lost.
     pub entries_lost: u64,
-    /// Whether there may have been more, because the end of the log can't be read.
+    /// Whether more entries may be lost, because the end of the log can't be read.
     pub is_end_lost: bool,
 }
 
@@ -67,7 +67,7 @@ impl Survivor {
     }
 }
 
-/// Reads what a stopped peer has.
+/// Reads the data directory of a stopped peer, and reports its identity, its last entry and the peers that it knows.
 ///
 /// # Errors
 /// [`Error`], for example if the directory does not belong to a peer, the peer is running, or its data can't be opened.
@@ -75,7 +75,7 @@ pub async fn survey(dir: &Path) -> Result<Survivor, Error> {
     Ok(survey_with_damage(dir).await?.0)
 }
 
-/// Like [`survey`], and says what is lost if the log is damaged.
+/// Works like [`survey`], and also reports which entries are lost if the log is damaged.
 ///
 /// # Errors
 /// Like [`survey`].
@@ -119,7 +119,7 @@ fn use_salvaged_log(dir: &Path, last: LogPosition) -> Result<(), store::Error> {
     if renameat_with(CWD, &salvaged, CWD, &log, RenameFlags::EXCHANGE).is_ok() {
         return files::rename(&salvaged, &aside);
     }
-    // Some file systems can't swap in one step.
+    // Some file systems can't swap two directories in one step, so two renames are used instead.
     files::rename(&log, &aside)?;
     files::rename(&salvaged, &log)
 }
@@ -193,7 +193,7 @@ fn lock(dir: &Path) -> Result<DataDir, Error> {
 /// The data of a peer that is not running, with the whole log applied to the state.
 struct StoppedPeer {
     identity: Identity,
-    /// Boxed, because each future that passes it on would have a copy on the stack.
+    /// The state is boxed, because otherwise each future that passes it on would hold a copy on the stack.
     state: Box<State>,
     last: LogPosition,
     vote: Vote,
@@ -267,8 +267,8 @@ impl StoppedPeer {
         let mut records = vec![Record::Membership(membership.into())];
         let others = survivor.peers.iter().map(|(peer, _)| *peer).filter(|peer| *peer != own);
         let vote = Command::SetPeerRole { peer: own, role: PeerRole::Voter };
-        // The newest key is taken from the keyring, because this peer may have received keys from the others whose entries
-        // it lacks.
+        // Takes the newest key from the keyring and not from the state. This peer may have received keys from other peers without having
+        // the log entries that announce them.
         let alone = Command::GoOnAlone {
             newest_key: self.data.keyring()?.newest(),
             wall: rscaler_handle::wall_clock(),
@@ -315,7 +315,7 @@ fn replay(state: &mut State, wal: &Wal, mut next: u64) -> Result<(), Error> {
         for (position, record) in records {
             if let Record::Normal(bytes) = record {
                 let proposal: Proposal = Payload(bytes).decode().map_err(store::Error::from)?;
-                // The outcome was already sent to the client.
+                // Ignores the outcome, because no client waits for it during a replay.
                 let _ = state.apply(position.index, &proposal);
             }
         }

@@ -51,8 +51,8 @@ pub async fn restore(
     restore_as(config, old, Box::new(source), false, None).await
 }
 
-/// Like [`restore`]. If it `is_paused`, the control plane contacts nothing until it is resumed. `recovery_key` is the public half
-/// of the key that has opened the backup's keyring.
+/// Works like [`restore`]. If `is_paused` is true, the new control plane contacts nothing until it is resumed. `recovery_key` is the
+/// public half of the key that has decrypted the backup's keyring.
 ///
 /// # Errors
 /// Those of [`restore`].
@@ -157,8 +157,8 @@ async fn peek(mut source: Box<dyn Read + Send>) -> Result<(Vec<u8>, Box<dyn Read
     peeked.await.map_err(|error| Error::Founding(error.to_string()))?.map_err(Error::Backup)
 }
 
-/// Refuses a keyring of another control plane, which can't open any sealed value of these `kinds`. This check is needed
-/// because the state has no digest of the key until keys are replaced for the first time.
+/// Refuses the keyring if it can't decrypt any sealed value of these `kinds`, because it then belongs to another control plane. This check
+/// is needed because the state has no digest of the key until keys are replaced for the first time.
 pub(super) fn opens_secrets(keyring: &Keyring, state: &State, kinds: &[Kind]) -> Result<(), Error> {
     let all = kinds.iter().flat_map(|kind| state.objects_of(*kind));
     let mut sealed = all.flat_map(|(name, object)| object.spec.sealed(name)).peekable();
@@ -200,7 +200,7 @@ async fn receive(
     Ok((store.install(snapshot, read_state).await?, original))
 }
 
-/// What the thread that reads the backup sends.
+/// A message from the thread that reads the backup.
 enum Received {
     Manifest(Box<crate::engine::store::Manifest>),
     Part(Piece),

@@ -73,8 +73,8 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
     let links = Links::new(Arc::clone(&dialer));
 
     let (store, needs_snapshot) = match opened {
-        // A restored peer must have a checkpoint. Its log is empty until its first start, so the store takes a lost state
-        // for a new one.
+        // A restored peer must have a checkpoint. Its log is empty until its first start, so the store can't tell a lost state from a new
+        // one.
         Opened::Ready(store) if identity.origin == Origin::Restore && *store.checkpointed().borrow() == 0 => {
             let advice = "the restored state is damaged or missing: restore the backup again, into an empty data directory";
             return Err(Error::Recovery(advice.to_string()));
@@ -97,7 +97,8 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
         warn!(reason, "this peer needs a snapshot to start: one of another peer, or else its own");
         let index = wal.state().purged.map_or(0, |purged| purged.index);
         let snapshot = fetch_snapshot(&snapshots, &links, &neighbours, index).await;
-        // Uses its own snapshot only if no peer sent one, because whatever has damaged the state may have damaged that, too.
+        // Uses this peer's own snapshot only if no other peer sent one, because whatever has damaged the state may have damaged that
+        // snapshot, too.
         let snapshot = snapshot.or_else(|last| store.current_snapshot().ok_or(last));
         let snapshot = snapshot.map_err(|last| Error::NoSnapshot { reason, last: last.to_string() })?;
         machine.install(snapshot).await?;
@@ -203,8 +204,8 @@ async fn trigger_snapshot(consensus: Arc<RaftEngine>) {
     consensus.trigger_snapshot().await;
 }
 
-/// Limits the log from before the last snapshot to what some peer still lacks, and to `bytes_max`. Raft itself keeps a fixed number
-/// of entries, no matter how large they are.
+/// Purges the log from before the last snapshot. It keeps only the entries that some peer still lacks, and at most `bytes_max` of them.
+/// This is needed because Raft itself keeps a fixed number of entries, no matter how large they are.
 async fn limit_log(consensus: Arc<RaftEngine>, wal: Arc<Wal>, store: Store, bytes_max: u64) {
     loop {
         crate::engine::wakeups::next(LOG_PAUSE).await;
@@ -255,7 +256,7 @@ pub(super) async fn open_store(
     }
 }
 
-/// Why no other peer sent a snapshot. If several attempts failed, it is the reason of the last one.
+/// Why no other peer sent a snapshot. If several attempts failed, this is the error of the last attempt.
 #[derive(Debug, thiserror::Error)]
 enum FetchError {
     #[error("this peer knows no other peers")]

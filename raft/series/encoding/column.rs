@@ -4,15 +4,15 @@ use super::codec::{unzigzag, zigzag};
 
 /// The number of samples in a full chunk.
 pub(crate) const CHUNK: usize = 32;
-/// This quotient marks a residual that is too large and written in full after the remainders.
+/// This quotient marks a residual that is too large for Rice coding. Such a residual is written in full after the remainders.
 pub(crate) const ESCAPE: u64 = 16;
 /// This value in the place of the predictor means that the column continues with the same step, so there are no residuals to
 /// write.
 pub(crate) const STEADY: u8 = 3;
 
 const PREDICT_SAME_STEP: u8 = 2;
-/// The mean step ignores residuals with a quotient of this or more at the width of the previous chunk, such as the drop of a
-/// sawtooth.
+/// A residual is an outlier if its quotient, at the width of the previous chunk, is this or more. Outliers, such as the drop of a
+/// sawtooth, do not change the mean step.
 const OUTLIER: u64 = 32;
 
 /// State that is carried from chunk to chunk.
@@ -144,8 +144,8 @@ fn cost(residuals: &[u64], width: u8) -> u32 {
     residuals.len() as u32 * (u32::from(width) + 1) + quotients + escaped
 }
 
-/// The width with which `residuals` take the fewest bits. The search starts at the mean length and goes on while the size
-/// decreases. Prefers the width of the previous chunk, `before`, if it is as good.
+/// Returns the width with which `residuals` take the fewest bits. The search starts at the mean length and continues while the size
+/// decreases. If the width of the previous chunk, `before`, is equally good, it is preferred.
 fn best_width(residuals: &[u64], mean_length: u8, before: u8) -> u8 {
     let mut best = mean_length.saturating_sub(1).min(63);
     let mut least = cost(residuals, best);

@@ -20,10 +20,10 @@ use crate::{Edges, Rollup};
 /// size smaller.
 const LEVEL: usize = 8;
 
-/// Offset of the mode in a chunk of pco, in the low four bits: after the type and 24 bits for the length.
+/// The offset of the byte whose low four bits hold the mode of a pco chunk. It follows the type and the 24 bits of the length.
 const CHUNK_MODE_AT: usize = 4;
-/// The modes up to here are classic, multiples of an integer or a float, and quantized floats. The next one is a dictionary,
-/// which is never written.
+/// The highest pco mode that is accepted. The modes up to this one are classic, integer multiples, float multiples and quantized floats.
+/// The next mode is a dictionary, which this code never writes.
 const CHUNK_MODE_MAX: u8 = 3;
 const TIMES_AS_RUNS: u8 = 0;
 const TIMES_AS_DIFFERENCES: u8 = 1;
@@ -95,8 +95,8 @@ pub(super) fn column<T: pco::data_types::Number + Default>(
 ) -> Result<Vec<T>, Bad> {
     let bad = |_| Bad("pco does not decode a column");
     let (file, chunk) = FileDecompressor::new(reader.bytes()?).map_err(bad)?;
-    // Refuses dictionaries before pco sees them. It would allocate the length that the bytes claim, up to 128 MiB, before it
-    // reads one.
+    // Refuses the dictionary mode before pco decodes the chunk. pco would allocate the length that the bytes claim, up to 128 MiB, before
+    // it reads the dictionary.
     if chunk.get(CHUNK_MODE_AT).is_none_or(|byte| byte & 15 > CHUNK_MODE_MAX) {
         return Err(Bad("a column is coded in a way that is never written"));
     }
@@ -218,7 +218,8 @@ pub(crate) fn unpack(
     Ok(())
 }
 
-/// Encodes samples as columns. Returns these or `packed`, the same samples as a packed stream, whichever is smaller.
+/// Encodes samples as columns, and returns the smaller of two payloads: these columns, or `packed`, which holds the same samples as a
+/// packed stream.
 pub(crate) fn encode_samples(start: i64, samples: &Samples, packed: Vec<u8>) -> (Codec, Vec<u8>) {
     let mut out = Vec::with_capacity(packed.len());
     put_times(&mut out, start, &samples.times);
@@ -326,7 +327,8 @@ pub(crate) fn visit_with_edges(
     reader.finish()
 }
 
-/// Passes on the start and the minimum of each rollup that has samples. It decodes one column, where whole rollups need nine.
+/// Calls `take` with the start and the minimum of each rollup that has samples. This decodes one column of values, while whole rollups
+/// need nine.
 pub(crate) fn visit_minima(block: &Opened<'_>, take: &mut dyn FnMut(i64, f64)) -> Result<(), Bad> {
     let count = block.meta.count as usize;
     let width = block.meta.id.resolution.width_ms();

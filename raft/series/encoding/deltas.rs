@@ -1,6 +1,7 @@
-//! Records of a few numbers, each written as its differences to the record before. This is only for memory, and never stored.
+//! Encodes records of a few numbers as their differences from the previous record. This encoding is used only in memory, and is never
+//! stored.
 //!
-//! A record is a byte with a bit for each number that has changed, and then these differences.
+//! A record begins with a byte that has a bit for each number that has changed. The differences of these numbers follow.
 
 use super::codec::{Reader, put_signed};
 

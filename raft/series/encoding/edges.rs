@@ -89,7 +89,7 @@ fn offsets(reader: &mut Reader<'_>, count: usize) -> Result<Vec<u32>, Bad> {
     if count == 0 { Ok(Vec::new()) } else { column(reader, count) }
 }
 
-/// Passes on each of the rollups with its edges.
+/// Decodes the edges, and passes each rollup together with its edges to the callback.
 #[inline]
 pub(crate) fn decode_edges(
     reader: &mut Reader<'_>,

@@ -18,7 +18,7 @@ pub(crate) struct Form {
 }
 
 impl Form {
-    /// Each integer is the value.
+    /// The form in which each value is simply its integer, without decimals or a shift.
     pub(crate) const NONE: Self = Self { decimals: 0, shift: 0 };
 
     pub(crate) fn check(self) -> Result<Self, Bad> {
@@ -31,7 +31,7 @@ impl Form {
         self.decimals != BITS
     }
 
-    /// The value of a sum of such integers, if it can be represented exactly.
+    /// Converts a sum of integers in this form to its value. Returns `None` if the value can't be represented exactly.
     pub(crate) fn exact(self, sum: i128) -> Option<f64> {
         let shifted = sum.checked_shl(u32::from(self.shift))?;
         let fits =
@@ -87,7 +87,7 @@ impl Form {
     }
 }
 
-/// Converts an integer whose magnitude is below [`INTEGER_MAX`]. Unlike with a cast, the compiler can convert several
+/// Converts an integer whose magnitude is below [`INTEGER_MAX`] to a float. It avoids a cast, so that the compiler can convert several
 /// numbers with one instruction.
 #[inline]
 fn to_float(int: i64) -> f64 {
@@ -98,7 +98,7 @@ fn to_float(int: i64) -> f64 {
 #[inline]
 fn integers(values: &[f64], decimals: u8, ints: &mut [i64]) -> bool {
     let power = POWERS[usize::from(decimals)];
-    // In blocks of 8, so that there is no branch for each value, and values that do not fit end the loop early.
+    // Works in groups of 8 values. This avoids a branch for each value, and still ends the loop early if a value does not fit.
     values.chunks(8).zip(ints.chunks_mut(8)).all(|(values, ints)| {
         let mut exact = true;
         for (value, int) in values.iter().zip(ints) {

@@ -19,7 +19,7 @@ use crate::SeriesId;
 pub struct SampleRow {
     /// Refers to an existing series by id, or to a key of the batch.
     pub series: RowSeries,
-    /// Its time: when the reading was due, in ms since the Unix epoch.
+    /// The time at which the reading was due, in ms since the Unix epoch.
     pub at: i64,
     /// The measured value. The store refuses NaN and infinite values, except for series with labels.
     pub value: f64,
@@ -28,9 +28,9 @@ pub struct SampleRow {
 /// How a row refers to its series.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RowSeries {
-    /// By id, if the proposer knows it.
+    /// The row names the series by its id. This is used if the proposer knows the id.
     Known(SeriesId),
-    /// By its index in `rscaler_command::SampleBatch::keys`, if it may be new.
+    /// The row names the series by its index in `rscaler_command::SampleBatch::keys`. This is used if the series may be new.
     New(u32),
 }
 
@@ -60,7 +60,7 @@ fn form_of(value: f64) -> (usize, i64) {
     (0, 0)
 }
 
-/// Appends heads, times and values to three columns or, if there is only one, all to that.
+/// Appends the heads, times and values of the rows to three separate columns. If there is only one column, it receives all three.
 fn write<const N: usize>(rows: &[SampleRow], columns: &mut [Vec<u8>; N]) {
     let mut series_before = 0;
     let mut at_before = 0;

@@ -73,7 +73,7 @@ impl<'a> Unpacker<'a> {
         }
     }
 
-    /// A packer with which the stream can be continued after the chunks read so far.
+    /// Returns a packer that can continue the stream after the chunks that were read so far.
     pub(crate) fn state(&self) -> Packer {
         self.state
     }
@@ -211,7 +211,7 @@ impl<'a> Unpacker<'a> {
                 at += bits as usize;
             }
         } else if bits > 0 {
-            // Reads two with one load. If `n` is odd, the last one is written to a place that is not used.
+            // Reads two remainders with one load. If `n` is odd, the extra one is written to an unused place.
             let mask = u64::MAX >> (64 - bits);
             for i in (0..n).step_by(2) {
                 let both = self.load(at)?;

@@ -7,11 +7,11 @@
 
 use super::codec::{Bad, Reader, put_signed};
 
-/// [`Waiting::put`] needs at most this much room.
+/// [`Waiting::put`] needs at most this many bytes of room for one sample.
 pub(crate) const SAMPLE_BYTES_MAX: usize = 14;
 const NEW_STEP: u8 = 0x80;
 
-/// The last sample, from which the next one differs.
+/// Remembers the last sample, because the next sample is encoded as its difference from it.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Waiting {
     time: u32,

@@ -6,19 +6,19 @@ use std::sync::Arc;
 use crate::SeriesKey;
 use crate::dictionary::count_down;
 
-/// One exporter, as one counter reads it.
+/// A scrape target: one exporter, together with the counter that reads it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Target {
     /// Names the node or the cluster to which the series belong, in the same form as [`SeriesKey::node`].
     pub place: Arc<str>,
     /// The counter that stores its series.
     pub counter: Arc<str>,
-    /// Its labels, for [`super::read_target`].
+    /// The encoded labels of the target. [`super::read_target`] decodes them.
     pub text: Arc<str>,
 }
 
 impl Target {
-    /// `None` if the series has no labels, or was set aside.
+    /// Returns the target and the label set of a series. Returns `None` if the series has no labels, or was set aside.
     fn of(key: &SeriesKey) -> Option<(Target, &Arc<str>)> {
         if !key.is_labelled() || key.is_set_aside() {
             return None;
@@ -38,7 +38,7 @@ pub(crate) struct LabelIndex {
 }
 
 impl LabelIndex {
-    /// Adds a series if it has labels, and lets its key share the texts that others have already.
+    /// Adds a series to the index if it has labels. If other series already have the same texts, the key is changed to share them.
     pub(crate) fn add(&mut self, key: &mut SeriesKey) {
         let Some((target, set)) = Target::of(key) else { return };
         let set = self.sets.entry(Arc::clone(set));

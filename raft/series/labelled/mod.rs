@@ -21,19 +21,20 @@ use super::{KeyRef, SeriesId, SeriesKey};
 pub use index::Target;
 pub use postings::{PLACE, PostingList, Postings};
 
-/// The labels of a target. `node` and `cluster` are only stored for series without a node: others have those of their node.
+/// The labels that belong to a target. `node` and `cluster` are stored only for series without a node, because other series take these
+/// labels from their node.
 pub const TARGET_LABELS: [&str; 4] = ["cluster", "instance", "job", "node"];
 /// The longest text of a target, in bytes.
 pub const TARGET_BYTES_MAX: usize = 2560;
 /// The longest text of a label set, in bytes.
 pub const SET_BYTES_MAX: usize = 4608;
 
-/// Begins a target and pushed labels, and ends the name of the metric in a label set.
+/// This character begins the text of a target and the text of pushed labels. In a label set, it ends the name of the metric.
 pub(super) const MARK: char = '\0';
 /// The label set of the metric `up`.
 pub const UP: &str = "up\0";
 
-/// Whether the JVM of a key is a target.
+/// Whether the `jvm` field of a key holds a target instead of the name of a JVM.
 pub fn is_target(jvm: &str) -> bool {
     jvm.starts_with(MARK)
 }
@@ -44,7 +45,7 @@ pub fn write_target(labels: &mut [(&str, &str)], out: &mut String) {
     Labels::pack(labels, out);
 }
 
-/// Appends the text of a label set. `others` must have neither the name nor [`TARGET_LABELS`].
+/// Appends the text of a label set. `others` must contain neither the name of the metric nor any of [`TARGET_LABELS`].
 pub fn write_set(metric: &str, others: &mut [(&str, &str)], out: &mut String) {
     out.push_str(metric);
     out.push(MARK);
@@ -106,7 +107,8 @@ impl TargetSeries<'_> {
 }
 
 impl SeriesStore {
-    /// Does what [`SeriesStore::id`] does, much quicker for many keys that differ from this one only in their label sets.
+    /// Returns a helper that looks up series like [`SeriesStore::id`]. It is much quicker for many keys that differ from `key` only in
+    /// their label sets.
     pub fn target_series(&self, key: KeyRef<'_>) -> TargetSeries<'_> {
         let sets = self.dictionary.sets(KeyRef { instance: None, ..key });
         TargetSeries { sets, first_present: self.first_present(key.node) }
@@ -128,8 +130,8 @@ impl SeriesStore {
         self.dictionary.labelled().targets_from(from)
     }
 
-    /// The series of a target with their label sets, sorted by these. `metric` selects one metric, and `after` skips the
-    /// sets up to that one. The cost depends on the number of all series of the target.
+    /// Returns the series of a target with their label sets, sorted by label set. `metric` selects one metric, and `after` skips the label
+    /// sets up to the given one. The cost depends on the total number of the target's series.
     pub fn of_target(
         &self,
         target: &Target,

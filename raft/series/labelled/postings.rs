@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::{SeriesId, SeriesKey};
 
-/// Stands for [`SeriesKey::node`] among the labels. No label has this name.
+/// This pseudo label indexes the series by [`SeriesKey::node`]. No real label has this name.
 pub const PLACE: &str = "";
 
 /// The series with one value of one label.
@@ -19,7 +19,7 @@ pub struct PostingList {
 }
 
 impl PostingList {
-    /// How many series it had when it was looked up.
+    /// How many series the list had when it was looked up.
     pub fn count(self) -> usize {
         self.count as usize
     }
@@ -29,12 +29,12 @@ impl PostingList {
 #[derive(Debug, Default)]
 pub struct Postings {
     labels: BTreeMap<Arc<str>, BTreeMap<Arc<str>, PostingList>>,
-    /// The members of all lists, by the number of their list. One tree for all, because most lists are very short.
+    /// The members of all lists, each with the number of its list. All lists share one tree, because most of them are very short.
     members: BTreeSet<(u32, SeriesId)>,
     next_number: u32,
 }
 
-/// The labels by which a series is found. One that was set aside has none.
+/// Returns the labels under which a series is indexed. A series that was set aside is not indexed.
 fn labels_of(key: &SeriesKey) -> impl Iterator<Item = (&str, &str)> {
     let is_found = !key.is_set_aside();
     let all = key.parts().labels().chain([(PLACE, &*key.node)]);
@@ -104,8 +104,8 @@ impl Postings {
         self.members.range((list.number, from)..=(list.number, SeriesId(u32::MAX))).map(|(_, id)| *id)
     }
 
-    /// Appends the series from `from` on that are in `list` and in all `others`, ascending. Looks at no more than `steps` of
-    /// them. Returns where to go on, unless the end was reached.
+    /// Appends the series from `from` on that are in `list` and in all `others`, in ascending order. Checks at most `steps` series.
+    /// Returns the id at which to continue, or `None` if the end was reached.
     pub fn intersect(
         &self,
         list: PostingList,

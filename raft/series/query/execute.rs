@@ -33,7 +33,7 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Passes on the rollups of a source, and keeps its samples. Leaves out stale markers.
+    /// Reads a source. Its rollups are passed to the callback, and its samples are kept in this reader. Stale markers are left out.
     fn read(
         &mut self,
         source: &Source,
@@ -170,7 +170,7 @@ struct Steps<'a> {
     plan: &'a QueryPlan,
     step: i64,
     cells: Vec<Cell>,
-    /// For rates: the newest step with samples, and its growth so far.
+    /// The newest step that has samples, and its growth so far. Only rates use this.
     growth: Option<(usize, Growth)>,
 }
 
@@ -191,8 +191,8 @@ impl Steps<'_> {
         let mut at = 0;
         let mut end = i64::MIN;
         while let Some(&time) = times.first() {
-            // Tries the next step before it divides. Most samples are in that step, and a division takes longer than adding
-            // them up.
+            // Checks whether the sample is in the next step before it computes the position with a division. Most samples are in that
+            // step, and a division takes longer than adding them up.
             at = if time < end + self.step { at + 1 } else { self.position(time) };
             end = self.plan.from + (at as i64 + 1) * self.step;
             let length = times.iter().position(|&time| time >= end).unwrap_or(times.len());

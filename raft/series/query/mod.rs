@@ -23,7 +23,7 @@ pub enum Agg {
     Sum,
     /// The number of samples.
     Count,
-    /// The newest value. If only rollups of an earlier release are left, the mean of the newest one.
+    /// The newest value. If the data exists only as rollups of an earlier release, this is the mean of the newest rollup.
     Last,
     /// The growth of a counter per second, like Prometheus's `rate()` over the step. If the step has a single sample, it is
     /// the growth since the sample before. A decrease counts as a restart from zero. If only rollups of an earlier release are
@@ -36,11 +36,11 @@ pub enum Agg {
 pub struct Selector {
     /// The exact name of one counter. A query never spans several counters.
     pub counter: String,
-    /// The nodes; `None` for all.
+    /// Selects the series of these nodes. `None` selects all nodes.
     pub nodes: Option<Vec<String>>,
-    /// The JVM; `None` for all series, with and without a JVM.
+    /// Selects the series of this JVM. `None` selects all series, with and without a JVM.
     pub jvm: Option<String>,
-    /// The instance; `None` for all series, with and without an instance.
+    /// Selects the series of this instance. `None` selects all series, with and without an instance.
     pub instance: Option<String>,
 }
 
@@ -76,11 +76,11 @@ pub struct Query {
 /// Limits for the cost of a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// The most series that a query may select.
+    /// A query may select at most this many series.
     pub series: usize,
-    /// The most points in the result.
+    /// The result may have at most this many points.
     pub points: usize,
-    /// The most samples and rollups that are read.
+    /// A query may read at most this many samples and rollups.
     pub samples: u64,
 }
 

@@ -40,9 +40,9 @@ impl What {
 
 #[derive(Debug)]
 pub(crate) struct SeriesPlan {
-    /// `None` if all series are combined.
+    /// The key of the series. It is `None` if all series are combined into one row.
     pub(crate) key: Option<Arc<SeriesKey>>,
-    /// Ordered by time.
+    /// The blocks and heads to read, ordered by time.
     pub(crate) sources: Vec<Source>,
 }
 
@@ -150,7 +150,8 @@ impl SeriesStore {
         Ok(plan)
     }
 
-    /// The most points that a series can have in `from..to`. A former node has points only in the steps in which it existed.
+    /// Returns the largest number of points that a series can have in `from..to`. A former node has points only in the steps in which it
+    /// existed.
     fn points_max(&self, id: SeriesId, from: i64, to: i64, step: i64) -> u64 {
         let steps = ((to - from) / step) as u64;
         match self.span_if_former(id) {
@@ -173,7 +174,7 @@ impl SeriesStore {
         Some((blocks.into_iter().chain([sealed, head]).flatten().min().unwrap_or(i64::MAX), series.last))
     }
 
-    /// The ids of the series that match, ascending. Of former nodes, only those with samples in `from..to`.
+    /// Returns the ids of the matching series in ascending order. A former node's series is included only if it has samples in `from..to`.
     fn select(&self, query: &Query, limits: &Limits, from: i64, to: i64) -> Result<Vec<SeriesId>, Error> {
         let selector = &query.selector;
         let mut ids = Vec::new();
@@ -198,8 +199,8 @@ impl SeriesStore {
         Ok(ids)
     }
 
-    /// Whether a query reads this series of its counter and nodes. Series with labels are left out: their values need not be
-    /// finite, so they can't be combined in steps.
+    /// Whether a query reads this series, which already matches the query's counter and nodes. Series with labels are left out, because
+    /// their values may be NaN or infinite, and so can't be combined in steps.
     fn is_selected(&self, id: SeriesId, selector: &Selector, from: i64, to: i64) -> bool {
         let takes_all = selector.jvm.is_none() && selector.instance.is_none();
         !self.is_labelled(id)
@@ -213,7 +214,8 @@ impl SeriesStore {
         self.floors.of(finer).saturating_add(width - 1) / width * width
     }
 
-    /// The times before which only rollups are kept, each with the length of the rollups; the oldest first, in ms.
+    /// Returns two pairs, the oldest first. Each has a time before which only rollups are kept, and the length of these rollups. Both are
+    /// in ms.
     pub fn rolled_up(&self) -> [(i64, i64); 2] {
         let [raw, minutes, hour] = Resolution::ALL;
         [(minutes, hour), (raw, minutes)]
@@ -221,7 +223,7 @@ impl SeriesStore {
     }
 
     /// Finds what to read for one series, ordered by time. Each sample is in exactly one source, at one resolution. `fitting` is the
-    /// coarsest that is good enough. Adds the number of samples and rollups to `samples`.
+    /// coarsest resolution that is fine enough for the query. Adds the number of samples and rollups to `samples`.
     pub(super) fn sources(
         &self,
         id: SeriesId,
@@ -234,7 +236,8 @@ impl SeriesStore {
             [Resolution::FiveMinutes, Resolution::Hour].map(|resolution| series.rolled_to(resolution));
         let [raw, minutes, hour] = Resolution::ALL;
         let hour_to_minutes = After::choose(fitting, hour, self.kept_from(minutes, hour), rolled[1]);
-        // Hours may reach into the time of raw samples if those are kept as long as the rollups of 5 minutes.
+        // Hourly rollups may overlap the raw samples if raw samples are kept as long as 5-minute rollups. So raw samples are read only
+        // after the hourly rollups end.
         let after_hours = match hour_to_minutes {
             After::Time(time) => time,
             After::Blocks => minutes.cut(rolled[1].max(0)) + minutes.width_ms(),
@@ -276,11 +279,11 @@ impl SeriesStore {
     }
 }
 
-/// From where on the finer one of two resolutions is read.
+/// Says where a query switches from the coarser to the finer of two resolutions.
 enum After {
-    /// From this time on, which is a multiple of the coarser resolution's width.
+    /// The finer resolution is read from this time on. The time is a multiple of the coarser resolution's width.
     Time(i64),
-    /// All data that is not rolled up.
+    /// The finer resolution is read for all data that is not rolled up yet.
     Blocks,
 }
 
@@ -317,8 +320,8 @@ struct PlannedBlocks<'a> {
 }
 
 impl PlannedBlocks<'_> {
-    /// Adds the blocks of a resolution, for the times before `until`. `after` is the switch from the coarser resolution, with
-    /// the time to which that one is rolled up.
+    /// Adds the blocks of a resolution, for the times before `until`. `after` says where the query switches from the coarser resolution to
+    /// this one, and up to which time the coarser one has rollups.
     fn add(&mut self, resolution: Resolution, after: Option<(&After, i64)>, until: i64) {
         let mut newer_than = i64::MIN;
         match after {
@@ -352,7 +355,7 @@ impl PlannedBlocks<'_> {
     }
 }
 
-/// The coarsest resolution of which each rollup is within one step of the query.
+/// Returns the coarsest resolution whose rollups each lie within one step of the query.
 fn fitting(query: &Query) -> Resolution {
     if matches!(query.agg, Agg::Last | Agg::Rate) {
         return Resolution::Raw;

@@ -4,7 +4,7 @@
 /// A counter's value at a time.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Point {
-    /// In ms.
+    /// The time in ms.
     pub(crate) time: i64,
     pub(crate) value: f64,
     /// Whether it comes from a rollup without edges. The value is then the rollup's maximum, which is used as the value at the
@@ -26,7 +26,7 @@ pub(crate) struct Growth {
     last: Point,
     /// The growth between the first and the last sample.
     grown: f64,
-    /// The number of samples after the first.
+    /// The number of samples in the step, not counting the first.
     more: u32,
 }
 
@@ -62,9 +62,9 @@ impl Growth {
         }
     }
 
-    /// The growth per second in the range `from..to`, which is in ms; `None` if it is not known. Like Prometheus, it
-    /// extrapolates to an end of the range if the nearest sample is about as close to it as the samples are to each other,
-    /// and otherwise by half of their distance, but never to a value below zero.
+    /// Returns the growth per second in the range `from..to`, which is in ms, or `None` if it is not known. It extrapolates like
+    /// Prometheus. If the gap between an end of the range and the nearest sample is about the distance between samples, the growth is
+    /// extrapolated to that end. Otherwise it is extrapolated by half of that distance. It is never extrapolated to a value below zero.
     pub(crate) fn per_second(&self, from: i64, to: i64) -> Option<f64> {
         if self.more == 0 {
             // A rollup can't be compared with a sample, because the time between the two is not known. Finer rollups may
@@ -92,8 +92,8 @@ fn seconds(from_ms: i64, to_ms: i64) -> f64 {
     (to_ms - from_ms) as f64 / 1000.0
 }
 
-/// By how many seconds the growth is extrapolated towards an end of the range that is `gap` seconds from the nearest sample,
-/// if the samples are `distance` seconds apart.
+/// Returns by how many seconds the growth is extrapolated towards an end of the range. `gap` is the time from that end to the nearest
+/// sample, and `distance` is the time between samples, both in seconds.
 fn extrapolated(gap: f64, distance: f64) -> f64 {
     if gap < distance * 1.1 { gap } else { distance / 2.0 }
 }

@@ -1,4 +1,4 @@
-//! Reads the samples and rollups of single series. PromQL and [`super::execute`] both get theirs from here.
+//! Reads the samples and rollups of single series. Both PromQL and [`super::execute`] read their data through this module.
 
 use super::plan::{Source, What};
 use crate::block::open;
@@ -42,8 +42,8 @@ impl SeriesStore {
             return false;
         }
         let kept_from = from.max(self.kept_since());
-        // Expired samples are read in the place of their rollups until these are made, which needs a sealed head and a
-        // checkpoint.
+        // Expired samples also count, because they are read instead of their rollups until the rollups exist. Making the rollups needs a
+        // sealed head and a checkpoint.
         self.may_have_blocks(id, kept_from, to) || self.holds_raw(id, kept_from, to) && self.rolls_up(id)
     }
 
@@ -55,8 +55,8 @@ impl SeriesStore {
         from <= to && series.last >= from && first_blocks.any(|block| block.start <= to)
     }
 
-    /// Like [`SeriesStore::plan_raw`], unless `from` is before the raw samples. Then it plans the finest rollups for that time,
-    /// and those of up to `width_ms` wherever there are some.
+    /// Works like [`SeriesStore::plan_raw`] if raw samples are kept at `from`. Otherwise it plans rollups of up to `width_ms` wherever the
+    /// series has them, and the finest data that is kept for the other times.
     pub fn plan_with_rollups(&self, id: SeriesId, from: i64, to: i64, width_ms: i64) -> RawPlan {
         if from < self.raw_since() {
             plan_coarsest(self, id, from, to, width_ms)
@@ -174,7 +174,7 @@ impl Source {
         (self.from..self.to).contains(&time)
     }
 
-    /// Appends its raw samples. Returns how many were decoded.
+    /// Appends the raw samples of this source. Returns how many were decoded.
     pub(super) fn read_samples(
         &self,
         blocks: &dyn BlockSource,
@@ -198,8 +198,8 @@ impl Source {
         Ok(within.decoded)
     }
 
-    /// Passes on its rollups, each with its width in ms. Returns how many were decoded. Edges are decoded only if
-    /// `wants_edges`, because they double the time.
+    /// Passes each rollup of this source to the callback, with its width in ms. Returns how many were decoded. Edges are decoded only if
+    /// `wants_edges` is true, because decoding them doubles the time.
     pub(super) fn read_rollups(
         &self,
         blocks: &dyn BlockSource,

@@ -13,8 +13,8 @@ const GONE_MS: i64 = 120_000;
 const HOUR_MS: i64 = 3_600_000;
 
 impl SeriesStore {
-    /// Lets a series count for quotas and reserve its index while it is live. This follows from its key and its samples, so it
-    /// is not stored.
+    /// Updates whether a series counts for quotas and reserves memory for its index, which it does while it is live. This follows from its
+    /// key and its samples, so it is not stored.
     pub(crate) fn recount(&mut self, id: SeriesId) {
         let Some((entry, series)) = self.dictionary.entry(id).zip(self.series(id)) else { return };
         let is_counted = entry.key.is_counted() && !(self.settings.is_some() && series.has_ended());
@@ -44,7 +44,8 @@ impl SeriesStore {
             let is_full = self.memory_bytes() > MEMORY_MAX / 16 * 15;
             return candidate.is_past_raw() || candidate.is_abandoned() && (is_full || self.is_crowded(id));
         }
-        // The series of nodes with churn are removed first. Other silent series may only belong to a host that is down.
+        // The series of nodes whose series often come and go (churn) are removed first. Other series may be silent only because their host
+        // is down.
         if self.is_filled(52)
             && (candidate.is_past_raw() || candidate.is_abandoned() && candidate.has_churn())
         {
@@ -61,7 +62,7 @@ impl SeriesStore {
             || self.is_filled(63) && candidate.is_silent_for(GONE_MS)
     }
 
-    /// Whether the number of series or their memory has reached so many 64ths of its limit.
+    /// Whether the number of series, or their memory, has reached `sixty_fourths / 64` of its limit.
     pub(crate) fn is_filled(&self, sixty_fourths: u64) -> bool {
         let limits = [
             (self.dictionary.present() as u64, self.quotas().all as u64),

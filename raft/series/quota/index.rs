@@ -14,7 +14,7 @@ use crate::encoding::columns::Samples;
 use crate::record::Series;
 use crate::store::LABELLED_TAIL_SAMPLES;
 
-/// The most memory that series may reserve for the index of their blocks, in bytes.
+/// All series together may reserve at most this many bytes of memory for the index of their blocks.
 pub const INDEX_MAX: u64 = 3 << 30;
 
 /// The memory that one block takes in its series and in the storage's catalog, in bytes.
@@ -24,7 +24,7 @@ const YEAR_S: u64 = 365 * DAY_S;
 /// The interval that is assumed for a series that was not sealed yet.
 const USUAL_INTERVAL_MS: i64 = 15_000;
 
-/// Sums over the series that count for quotas.
+/// The totals from which the reserved memory is computed. They cover the series that count for quotas.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct Reserved {
     series: u64,
@@ -50,16 +50,16 @@ impl Reserved {
         }
     }
 
-    /// The reserved memory for this retention, in bytes. The numbers follow the merges in `due`: up to 12 raw blocks and
-    /// about 12 blocks of rollups wait for a merge, and merged rollups cover 7 and 84 days. They decide which series are
-    /// created, so they must be the same in all releases.
+    /// Returns the reserved memory for this retention, in bytes. The formula follows the merges in `due`: up to 12 raw blocks and about 12
+    /// blocks of rollups wait for a merge, and merged rollups cover 7 and 84 days. The result decides which series are created, so the
+    /// formula must be the same in all releases.
     pub(crate) fn bytes(&self, kept: &Retention) -> u64 {
         let merged = self.raw_blocks_a_year * kept.raw.as_secs().min(YEAR_S) / YEAR_S;
         (12 * self.series + merged + rollup_blocks(kept) * self.with_rollups) * BLOCK_BYTES
     }
 
-    /// The memory for the rollups of series with labels, in bytes. It is not reserved, so that as many of these series fit
-    /// as in releases that did not roll them up.
+    /// Returns the memory for the rollups of series with labels, in bytes. This memory is not reserved, so that the store still fits as
+    /// many of these series as the releases that did not roll them up.
     pub(crate) fn unreserved_bytes(&self, kept: &Retention) -> u64 {
         (self.series - self.with_rollups) * rollup_blocks(kept) * BLOCK_BYTES
     }

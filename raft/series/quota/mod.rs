@@ -15,12 +15,12 @@ use super::dictionary::Dictionary;
 use super::{Retention, SEAL_SAMPLES, SeriesId, SeriesStore};
 use index::INDEX_MAX;
 
-/// The most series at a time, unless a setting says otherwise.
+/// By default, the store may have at most this many series at a time. A setting can change this.
 pub const SERIES_MAX: usize = 3 << 19;
-/// The most memory that the names and heads of all series may take, in bytes. It is estimated by `memory_bytes`, so that it is the same on all
-/// peers.
+/// The names and heads of all series may take at most this many bytes of memory. `memory_bytes` estimates the use instead of measuring it,
+/// so that the result is the same on all peers.
 pub const MEMORY_MAX: u64 = 2 << 30;
-/// The most live series of one counter or client on one node, unless a setting says otherwise.
+/// By default, one counter or client may have at most this many live series on one node. A setting can change this.
 pub const SERIES_PER_NODE: usize = 100_000;
 /// When a quota is nearly full, series without a sample for this long are removed.
 pub const SILENT_MS: i64 = 24 * 3_600_000;
@@ -37,7 +37,8 @@ pub enum Rules {
 }
 
 impl Rules {
-    /// The memory of a series without its names and samples, and of two samples in a head. Measured and rounded up.
+    /// Returns two sizes in bytes: the memory of a series without its names and samples, and the memory that two samples take in a head.
+    /// Both were measured and rounded up.
     fn bytes(&self) -> (u64, u64) {
         match self {
             Rules::First => (1024, 4),
@@ -53,18 +54,18 @@ pub(super) struct Settings {
     per_node: usize,
 }
 
-/// The most series, by what they belong to.
+/// The limits on the number of series.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Quotas {
-    /// The most series in the whole control plane.
+    /// The whole control plane may have at most this many series.
     pub all: usize,
-    /// The most series of one node, over all counters.
+    /// One node may have at most this many series, over all counters.
     pub node: usize,
-    /// The most series of one counter, over all nodes.
+    /// One counter may have at most this many series, over all nodes.
     pub counter: usize,
-    /// Created by all clients that push. The rest is for series that peers collect.
+    /// All clients that push may together create at most this many series. The rest of the total is for series that peers collect.
     pub pushed: usize,
-    /// Created by one client. A client can also never have more series than are left for other clients.
+    /// One client may create at most this many series. A client can also never have more series than are left for other clients.
     pub client: usize,
 }
 
@@ -91,7 +92,7 @@ pub enum QuotaExceeded {
          setting `series_max`, delete counters or nodes, read fewer instances, or shorten `keep_raw`"
     )]
     Memory,
-    /// [`Quotas::node`], or the share of it that one client or counter may have.
+    /// The node has reached [`Quotas::node`], or the client or counter has reached its share of that quota.
     #[error(
         "the node or cluster has too many live series. One counter or client may have `series_per_node`, and less if others have many \
          there, or of 16384 if the control plane is three quarters full: raise the setting, or read or push fewer instances"
@@ -118,8 +119,8 @@ pub enum QuotaExceeded {
 }
 
 impl Quotas {
-    /// How many series of a node belong to the client or, without a client, to the counter, and how many the node has left.
-    /// No client or counter may have more than are left for the others.
+    /// Returns two numbers. The first is how many series of the node belong to the client, or to the counter if there is no client. The
+    /// second is how many more series the node may get. No client or counter may have more series than are left for the others.
     fn share_of_node(
         &self,
         dictionary: &Dictionary,
@@ -161,7 +162,7 @@ impl SeriesStore {
         self.quotas = Some(quotas);
     }
 
-    /// The quotas that hold now.
+    /// Returns the quotas that currently apply.
     pub fn quotas(&self) -> Quotas {
         self.quotas.unwrap_or_else(|| match self.rules {
             Rules::First => Quotas::default(),
@@ -172,25 +173,26 @@ impl SeriesStore {
         })
     }
 
-    /// From now on only live series count for quotas: there may be `all`, and a counter or a client may have `per_node` on a
-    /// node. This setting is not stored, so once all peers support it, it must be called before each log entry is applied.
+    /// From now on only live series count for quotas. There may be `all` live series in total, and a counter or a client may have
+    /// `per_node` of them on a node. This setting is not stored, so once all peers support it, this function must be called before each
+    /// log entry is applied.
     pub fn limit_live_series(&mut self, all: usize, per_node: usize) {
         if self.settings.replace(Settings { all, per_node }).is_none() {
             self.dictionary.ids().collect::<Vec<_>>().into_iter().for_each(|id| self.recount(id));
         }
     }
 
-    /// The most live series of one counter or client on one node.
+    /// One counter or client may have at most this many live series on one node.
     pub fn per_node_max(&self) -> usize {
         self.settings.map_or(SERIES_PER_NODE, |settings| settings.per_node)
     }
 
-    /// [`MEMORY_MAX`], or more if there may be more series than [`SERIES_MAX`].
+    /// Returns the memory limit for names and heads. It is [`MEMORY_MAX`], or more if the settings allow more series than [`SERIES_MAX`].
     pub fn memory_max(&self) -> u64 {
         self.grown(MEMORY_MAX)
     }
 
-    /// [`INDEX_MAX`], or more if there may be more series than [`SERIES_MAX`].
+    /// Returns the memory limit for the index. It is [`INDEX_MAX`], or more if the settings allow more series than [`SERIES_MAX`].
     pub fn index_max(&self) -> u64 {
         self.grown(INDEX_MAX)
     }
@@ -216,7 +218,7 @@ impl SeriesStore {
         self.index_bytes_under(&self.rules)
     }
 
-    /// Like [`SeriesStore::index_reserved_bytes`], if the store followed these rules.
+    /// Returns what [`SeriesStore::index_reserved_bytes`] would return if the store followed these rules.
     pub fn index_bytes_under(&self, rules: &Rules) -> u64 {
         match rules {
             Rules::First => 0,
@@ -232,9 +234,9 @@ impl SeriesStore {
         }
     }
 
-    /// Whether counters and clients may exceed their quotas, which is so while the store uses less than this many 64ths of
-    /// each limit. All heads are counted as three quarters full, which is the most for series that began together. So the
-    /// series beyond a quota never take so much memory later that others have to be removed.
+    /// Whether counters and clients may exceed their quotas. They may while the store uses less than `sixty_fourths / 64` of each limit.
+    /// All heads are counted as three quarters full, which is the highest average for series that began together. This makes sure that the
+    /// series beyond a quota never grow so much later that other series have to be removed.
     fn lends(&self, sixty_fourths: u64) -> bool {
         let counted = self.dictionary.counted() as u64;
         let all = self.dictionary.len() as u64;
@@ -253,8 +255,8 @@ impl SeriesStore {
         self.rules != Rules::First && limits.iter().all(|(used, max)| used * 64 < max * sixty_fourths)
     }
 
-    /// The limit that applies to a series besides those of its node and its client: the quota, how many series count for it,
-    /// and how many may.
+    /// Returns the quota that applies to a series in addition to those of its node and its client. The result is the error for that quota,
+    /// the number of series that count for it, and its limit.
     fn common_share(&self, counter: &str, client: Option<&str>) -> (QuotaExceeded, usize, usize) {
         let quotas = self.quotas();
         // Pushed series are not limited by their counter. Agents share one counter, and the series that one of them has
@@ -329,8 +331,8 @@ impl SeriesStore {
             return true;
         }
         let (_, common, common_max) = self.common_share(&entry.key.counter, client);
-        // This threshold is below the one at which quotas may no longer be exceeded, so that silent series are removed by
-        // then.
+        // This threshold is lower than the one at which quotas may no longer be exceeded, so that silent series are already removed when
+        // that one is reached.
         if self.lends(45) {
             return false;
         }

@@ -1,16 +1,16 @@
-//! The first and the last sample of a rollup, and what a counter has gained between them. With these, a rate over rollups is that
-//! of the samples, also across resets.
+//! The edges of a rollup are its first and its last sample, and the increase of a counter between them. With the edges, a rate over
+//! rollups equals the rate over the raw samples, even across resets.
 
 use rscaler_labels::is_stale;
 
 use super::Rollup;
 use crate::block::sample_hash;
 
-/// An increase is rounded to 24 of its 52 bits, so that it takes little space. Gauges have an increase too, although it
-/// means nothing for them.
+/// An increase is rounded to 24 of the 52 bits of its mantissa, so that it takes little space. An increase is also stored for gauges,
+/// although it means nothing for them.
 const INCREASE_BITS_DROPPED: u32 = 28;
 
-/// The ends of a [`Rollup`]. Rollups of earlier releases have none.
+/// The first and the last sample of a [`Rollup`]. Rollups of earlier releases have no edges.
 #[derive(Debug, Clone, Copy, PartialEq)]
 #[non_exhaustive]
 pub struct Edges {
@@ -18,7 +18,7 @@ pub struct Edges {
     pub first: (i64, f64),
     /// The time and the value of the last sample.
     pub last: (i64, f64),
-    /// If the value has ever dropped: the increase from the first to the last sample, with each drop taken as a reset to zero.
+    /// The increase from the first to the last sample, where each drop counts as a reset to zero. It is `None` if the value never dropped.
     pub with_resets: Option<f64>,
     /// Whether a stale marker follows the last sample.
     pub has_ended: bool,

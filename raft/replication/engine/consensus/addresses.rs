@@ -1,8 +1,8 @@
 //! Finds peers that are not at their recorded addresses.
 //!
-//! Addresses are recorded through the log, so a peer that lags has old ones, and if most peers have moved, nobody can record
-//! the new ones. A key identifies a peer, so it is safe to try any address: the one that the peer has announced, those at
-//! which others reach it, and those that the operator has given.
+//! Addresses are recorded through the log. So a peer that lags behind has old addresses, and if most peers have moved, the new addresses
+//! can't be committed. A peer is identified by its key, so it is safe to try any address. This module tries the address that the peer has
+//! announced, the addresses at which other peers reach it, and those that the operator has given.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,7 @@ use rscaler_state::State;
 
 const EVERY: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// The longest host name with a port.
+/// An address (a host name with a port) may have at most this many bytes.
 const ADDRESS_BYTES_MAX: usize = 300;
 
 pub(super) async fn run(engine: Arc<RaftEngine>) {
@@ -37,7 +37,7 @@ impl RaftEngine {
         self.addresses.lock().own = Some(addr.to_string());
     }
 
-    /// Adds an address at which peers that do not answer are looked for.
+    /// Adds an address to try when a peer does not answer at its recorded address.
     pub fn look_for_peers_at(&self, addr: &str) {
         self.addresses.lock().given.insert(addr.to_string());
     }
@@ -66,7 +66,8 @@ impl RaftEngine {
         neighbours
     }
 
-    /// Sends this peer's address to all live peers if it has moved, and otherwise to those that reach no leader.
+    /// If this peer's address has changed, sends the new one to all live peers. Otherwise sends the address only to the live peers that
+    /// report no leader.
     async fn announce_address(&self) {
         let Some(addr) = self.addresses.lock().own.clone() else { return };
         let has_moved = self.recorded_address(self.local).is_some_and(|recorded| recorded != addr);

@@ -31,7 +31,7 @@ impl RaftEngine {
         self.commit_all(vec![payload]).await.pop().unwrap_or_else(no_outcome)
     }
 
-    /// Commits a payload together with the next one that can't wait.
+    /// Commits a payload together with the next urgent one, so that both share one write to the log.
     pub(super) async fn commit_unhurried(&self, payload: Payload) -> Proposed {
         if !self.leadership.borrow().is_local() {
             return Proposed::NotLeader;
@@ -48,7 +48,7 @@ impl RaftEngine {
         answer.unwrap_or_else(|_| no_outcome())
     }
 
-    /// Commits payloads in one write, after the unhurried ones that wait. Returns a result for each of `payloads`.
+    /// Commits the waiting unhurried proposals and then `payloads`, all in one write. Returns a result for each of `payloads`.
     pub(super) async fn commit_all(&self, payloads: Vec<Payload>) -> Vec<Proposed> {
         let mut write_lock = Arc::clone(&self.unhurried).lock_owned().await;
         let waiting = std::mem::take(&mut *write_lock);
@@ -67,7 +67,7 @@ impl RaftEngine {
         tokio::spawn(written).await.unwrap_or_else(|_| vec![no_outcome(); count])
     }
 
-    /// The answer for a payload that must not be written. `no_room` is set while the disks are nearly full.
+    /// Returns the refusal if a payload must not be written to the log. `no_room` is the refusal to use while the disks are nearly full.
     fn refusal_for(&self, payload: &Payload, no_room: Option<&Proposed>) -> Option<Proposed> {
         match no_room {
             Some(refusal) if !self.may_use_reserve(payload) => Some(refusal.clone()),
@@ -75,7 +75,7 @@ impl RaftEngine {
         }
     }
 
-    /// Whether this payload is committed although the disks are nearly full.
+    /// Whether this payload may be committed even though the disks are nearly full.
     fn may_use_reserve(&self, payload: &Payload) -> bool {
         let is_spent = matches!(*self.space.borrow(), Space::Low { free_bytes, .. } if free_bytes < SpaceWatch::START_BYTES);
         !is_spent && payload.decode().is_ok_and(|proposal| proposal.command.may_use_reserve())
@@ -88,8 +88,8 @@ impl RaftEngine {
             Ok(level) => level,
             Err(error) => return Some(Proposed::Refused(error.to_string())),
         };
-        // A new leader may not have applied the upgrade of a peer, or earlier proposals, yet. Read the metrics first:
-        // the state is then at least as new.
+        // A new leader may not yet have applied the upgrade of a peer, or other earlier proposals. The metrics are read before the state,
+        // so that the state is at least as new as the metrics.
         let is_up_to_date = {
             let metrics = self.raft.metrics();
             let metrics = metrics.borrow_watched();
@@ -100,7 +100,8 @@ impl RaftEngine {
     }
 }
 
-/// Writes the payloads that are not `refused`. The results of the first ones go to `answers`, the others are returned.
+/// Writes the payloads that are not `refused`. The first results are sent to `answers`, one to each channel. The remaining results are
+/// returned.
 async fn write(
     raft: Raft,
     write_lock: OwnedMutexGuard<Unhurried>,

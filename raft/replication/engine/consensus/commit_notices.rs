@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout_at};
 
 /// How long a notice waits for entries.
 const WAIT_MAX: Duration = Duration::from_millis(2);
-/// For how long no notice waits after a write was forwarded.
+/// After a follower has forwarded a write, notices are sent without delay for this long.
 const AFTER_FORWARDED: Duration = Duration::from_millis(100);
 
 /// When a follower last forwarded a write to this peer.
@@ -56,7 +56,7 @@ struct Notices {
 }
 
 impl Notices {
-    /// Until when a new request may wait. `None` if it must be sent now.
+    /// Returns the time until which a new request may be held back, or `None` if it must be sent now.
     fn wait_until(&mut self, is_notice: bool, now: Instant) -> Option<Instant> {
         if !is_notice {
             self.was_followed = self.last.take().map_or(self.was_followed, |last| now <= last + WAIT_MAX);

@@ -1,4 +1,4 @@
-//! Converts between openraft's types and ours. Only ours are stored and sent.
+//! Converts between openraft's types and this crate's own types. Only this crate's types are stored on disk and sent to peers.
 
 use openraft::vote::RaftLeaderId;
 use openraft::{EntryPayload, Membership, RaftTypeConfig};

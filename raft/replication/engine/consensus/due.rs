@@ -6,34 +6,34 @@ use rscaler_series::DELETIONS_MAX;
 
 use crate::engine::store::Space;
 
-/// For each this many series, a checkpoint is due only after another `checkpoint_bytes` of the log, because it writes about
-/// 100 bytes for each series.
+/// The amount of log that makes a checkpoint due grows with the number of series: it is `checkpoint_bytes` for each group of this many
+/// series. This is because a checkpoint writes about 100 bytes for each series.
 const SERIES_A_CHECKPOINT: usize = 1 << 17;
-/// Checkpoints are due this many times as often while more blocks wait for deletion than one checkpoint deletes. Until then
-/// these blocks take memory and disk space.
+/// The interval between checkpoints is divided by this number while more blocks wait for deletion than one checkpoint can delete. These
+/// blocks take memory and disk space until they are deleted.
 const DELETIONS_SPEEDUP: u32 = 60;
 /// How often snapshots are made to release deleted blocks while the disk is nearly full.
 const RELEASE_EVERY: Duration = Duration::from_secs(5);
-/// While the disk is nearly full, a small snapshot is due after `snapshot_bytes` divided by this. Later there may be no room
-/// for one.
+/// While the disk is nearly full, a small snapshot is already due after `snapshot_bytes` divided by this number, because later there may
+/// be no room for a snapshot.
 const LOW_SPACE_DIVISOR: u64 = 16;
 
 /// When checkpoints, snapshots and digests are due.
 #[derive(Clone, Debug)]
 pub struct UpkeepConfig {
-    /// A checkpoint is due after this long, if anything was applied. Each one rewrites the open samples of all series, which the
-    /// log has anyway. `checkpoint_bytes` bounds how much a start has to apply again.
+    /// A checkpoint is due after this long, if any entry was applied. Each checkpoint rewrites the unsealed samples of all series,
+    /// although the log already contains them. `checkpoint_bytes` limits how much of the log a restart has to apply again.
     pub checkpoint_every: Duration,
-    /// A checkpoint is due after this much was applied, in bytes of the log. With many series it is a multiple of this.
+    /// A checkpoint is due after this many bytes of the log were applied. If there are many series, a multiple of this value is used.
     pub checkpoint_bytes: u64,
-    /// A snapshot is due after this much was applied, in bytes of the log, but at least as much as the size of the last
-    /// snapshot, since writing one costs as much.
+    /// A snapshot is due after this many bytes of the log were applied. If the last snapshot is larger, its size is used instead, because
+    /// the next snapshot has to write about as many bytes.
     pub snapshot_bytes: u64,
     /// A snapshot is due after this long, if at least [`UpkeepConfig::snapshot_entries_min`] entries were applied.
     pub snapshot_every: Duration,
     /// How many entries must have been applied before [`UpkeepConfig::snapshot_every`] makes a snapshot due.
     pub snapshot_entries_min: u64,
-    /// A digest of the state is computed at every multiple of this index. 0 means never.
+    /// A digest of the state is computed at every log index that is a multiple of this number. 0 means never.
     pub digest_every: u64,
 }
 
@@ -57,8 +57,8 @@ pub(super) struct Since {
     pub(super) bytes: u64,
     /// The number of series after the last of these entries.
     pub(super) series: usize,
-    /// Since a checkpoint: the number of blocks that waited for deletion after the last entry. Since a snapshot: the most
-    /// that have waited at one time.
+    /// For a checkpoint, this is the number of blocks that waited for deletion after the last entry. For a snapshot, it is the largest
+    /// number of blocks that have waited at one time.
     pub(super) deletions: usize,
 }
 
@@ -82,13 +82,13 @@ impl UpkeepConfig {
         since.bytes >= self.checkpoint_bytes_for(since)
     }
 
-    /// Whether so much is not in a checkpoint yet that less urgent proposals should wait. This comes well before
-    /// [`UpkeepConfig::must_wait_for_storage`], which stops everything.
+    /// Whether so many changes wait for a checkpoint that less urgent proposals should be delayed. This becomes true well before
+    /// [`UpkeepConfig::must_wait_for_storage`], which stops all entries from being applied.
     pub(super) fn is_storage_behind(&self, since: &Since) -> bool {
         since.bytes >= self.checkpoint_bytes_for(since) + self.checkpoint_bytes_for(since) / 2
     }
 
-    /// Whether so much is not in a checkpoint yet that no more entries may be applied until the storage has caught up.
+    /// Whether so many changes wait for a checkpoint that no more entries may be applied until the storage has caught up.
     pub(super) fn must_wait_for_storage(&self, since: &Since) -> bool {
         since.bytes >= self.checkpoint_bytes_for(since) * 3
     }
@@ -99,8 +99,8 @@ impl UpkeepConfig {
         self.is_checkpoint_due_by_size(since) || since.entries > 0 && elapsed >= every
     }
 
-    /// If the disk is nearly full, a snapshot is due earlier, because the log before it can then be deleted, and the
-    /// blocks that only the last snapshot has. But not if the snapshot itself would fill the disk.
+    /// If the disk is nearly full, a snapshot is due earlier. A new snapshot frees space, because the log before it can be deleted, and so
+    /// can the blocks that only the previous snapshot needs. No snapshot is due if writing it would fill the disk.
     pub(super) fn is_snapshot_due(
         &self,
         since: &Since,

@@ -51,7 +51,7 @@ pub struct RaftEngine {
     pub(super) statuses: Mutex<BTreeMap<PeerId, Status>>,
     pub(super) seeds: BTreeMap<PeerId, String>,
     pub(super) addresses: Mutex<Addresses>,
-    /// Answers questions of other peers that this package only carries.
+    /// Answers the questions of other peers that this crate only transports and does not interpret.
     pub(super) answerer: OnceLock<Arc<dyn Answerer>>,
     /// Proposals that wait at the leader for the next write to the log. Each write holds the lock until Raft has taken its
     /// entries, which keeps the proposals in order.
@@ -94,7 +94,7 @@ impl Status {
 
 /// One proposal for another peer to commit.
 pub(super) struct Forward {
-    /// The leader that it goes to.
+    /// The leader to which the proposal is sent.
     pub(super) leader: PeerId,
     pub(super) payload: Payload,
     /// When the caller stops waiting.
@@ -102,7 +102,7 @@ pub(super) struct Forward {
     pub(super) answer: oneshot::Sender<Result<Proposed, CallError>>,
 }
 
-/// A caller that wants to read.
+/// A caller that waits for a linearizable read.
 pub(super) struct ReadRequest {
     pub(super) deadline: Instant,
     pub(super) answer: oneshot::Sender<Result<u64, EngineError>>,
@@ -116,7 +116,8 @@ impl RaftEngine {
         metrics.membership_config.membership().nodes().map(|(id, _)| PeerId(*id)).collect()
     }
 
-    /// Whether no other peer can have any data: there is none, or each says that it has applied nothing yet.
+    /// Whether this peer is the only one with data: either there is no other peer, or each other peer reports that it has applied nothing
+    /// yet.
     pub(crate) fn is_alone(&self) -> bool {
         let mut others = self.member_ids();
         let statuses = self.statuses();
@@ -133,7 +134,7 @@ impl RaftEngine {
         }
     }
 
-    /// Asks Raft to purge the log up to an entry, as far as the last snapshot contains these entries.
+    /// Asks Raft to purge the log up to the entry `upto`. Only entries that are in the last snapshot are purged.
     pub async fn purge_log(&self, upto: u64) {
         if let Err(error) = self.raft.trigger().purge_log(upto).await {
             debug!(%error, "the log is not purged: Raft is stopping");
@@ -144,7 +145,7 @@ impl RaftEngine {
         self.spawn_boxed(Box::pin(future));
     }
 
-    /// Not generic, so that tokio's code for a task is compiled once and not for each loop.
+    /// This function is not generic, so that tokio's code for a task is compiled once and not for each loop.
     fn spawn_boxed(&self, future: BoxFuture<'static, ()>) {
         let stop = self.stop.clone();
         self.loops.spawn_on(
@@ -190,8 +191,9 @@ impl RaftEngine {
         statuses.get(&peer).filter(|status| status.is_alive()).and_then(|status| status.pong.refuses.clone())
     }
 
-    /// The reason why this peer commits nothing as the leader, if so. Followers with nearly full disks still accept
-    /// what it commits, until they stop. So the leader refuses before that happens to a majority.
+    /// Returns the reason if this peer, as the leader, must not commit anything. That is the case if its own disk is nearly full, or if no
+    /// majority of the voters has enough space. Followers with nearly full disks keep accepting entries until they have to stop, so the
+    /// leader refuses writes before a majority has stopped.
     pub(super) fn refuses_to_commit(&self) -> Option<String> {
         if let Some(own) = self.refuses() {
             return Some(own);
@@ -219,13 +221,12 @@ impl RaftEngine {
 
     /// The connection to another peer. `None` if its address is not known.
     pub(super) fn link(&self, peer: PeerId, lane: Lane) -> Option<Link> {
-        // Falls back to the announced address. That is the only one known for a leader that joined after the last entry that
-        // this peer has.
+        // Falls back to the announced address. No other address is known for a leader that joined after the last entry in this peer's log.
         let addr = self.recorded_address(peer).or_else(|| self.announced_address(peer))?;
         Some(self.links.get(peer, &addr, lane))
     }
 
-    /// The address of a peer in Raft's membership, in the state, or in the list from the time of joining.
+    /// Looks up the address of a peer in Raft's membership, in the state, or in the list that this peer received when it joined.
     pub(super) fn recorded_address(&self, peer: PeerId) -> Option<String> {
         let member =
             self.raft.metrics().borrow_watched().membership_config.membership().get_node(&peer.0).cloned();

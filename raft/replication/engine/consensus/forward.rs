@@ -16,10 +16,10 @@ use rscaler_model::PeerId;
 /// The maximum number of proposals that wait for a batch.
 pub(super) const QUEUE_MAX: usize = 4096;
 const BATCH_MAX: usize = 256;
-/// A batch is closed when it has this many bytes.
+/// A batch takes no more proposals once it has this many bytes.
 const BATCH_BYTES: usize = 512 << 10;
 const BATCHES_UNDER_WAY_MAX: usize = 16;
-/// Larger batches don't use the connection for heartbeats.
+/// A batch with more bytes than this is not sent over the connection that carries heartbeats.
 pub(super) const SMALL_BYTES_MAX: usize = 64 << 10;
 
 /// Sends the queued proposals. Runs until it is dropped.

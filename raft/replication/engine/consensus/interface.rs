@@ -27,7 +27,7 @@ use rscaler_model::level;
 use rscaler_state::limits;
 use rscaler_util::backoff;
 
-/// The size of all proposals in progress on this peer: 64 MiB.
+/// The proposals in progress on this peer may take at most this many KiB together (64 MiB).
 pub(super) const IN_FLIGHT_KIB_MAX: usize = 64 << 10;
 const KIB: usize = 1 << 10;
 /// How long to keep trying if the leader refuses writes, since another leader may accept them.
@@ -35,7 +35,7 @@ const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_MIN: Duration = Duration::from_millis(5);
 const RETRY_MAX: Duration = Duration::from_millis(100);
 
-/// Whether a proposal may wait at the leader ([`super::commit`]). Only its first attempt does.
+/// Says whether a proposal may wait at the leader to share a write ([`super::commit`]). A proposal waits only in its first attempt.
 #[derive(Clone, Copy)]
 enum Batching {
     Now,
@@ -47,7 +47,7 @@ enum AttemptResult {
     Applied(Outcome),
     /// It was certainly not committed. Another attempt may succeed.
     Retry(String),
-    /// It may have been committed. Another attempt finds out.
+    /// The proposal may have been committed. The next attempt will show whether it was.
     Unknown(String),
     /// The leader refuses writes. Another leader may accept them.
     Refused(String),
@@ -75,8 +75,8 @@ impl RaftEngine {
         if bytes > limits::COMMAND_BYTES_MAX {
             return Err(EngineError::Refused(limits::too_large(bytes).message));
         }
-        // Unhurried proposals take no units, so they never wait here. They are few and small, and a tick among them must not
-        // be overtaken while it waits.
+        // Unhurried proposals do not count towards the limit of proposals in progress, so they never wait here. They are few and small.
+        // One of them may be a tick of the clock, which later proposals must not overtake.
         let units = match batching {
             Batching::Now => u32::try_from(bytes / KIB + 1).unwrap_or(u32::MAX),
             Batching::Unhurried => 0,
@@ -97,7 +97,7 @@ impl RaftEngine {
                     biased;
                     attempt = self.try_propose(leader, batching, &payload, deadline) => attempt,
                     () = tokio::time::sleep_until(deadline) => AttemptResult::Unknown("no answer in time".to_string()),
-                    // A leader that is gone will not answer. Ask the next one, with the same payload.
+                    // The old leader may never answer, so the same payload is sent to the new leader.
                     () = replaced(&mut leadership, now) => AttemptResult::Unknown("the leader changed".to_string()),
                 };
                 match attempt {
@@ -107,7 +107,7 @@ impl RaftEngine {
                     AttemptResult::Refused(why) => {
                         let since = *refused_since.get_or_insert_with(Instant::now);
                         if since.elapsed() > REFUSAL_TIMEOUT && maybe.is_none() {
-                            // This is temporary: there may be disk space later, or another leader.
+                            // The refusal is temporary, because disk space may become free or another peer may become the leader.
                             return Err(EngineError::Unavailable(why));
                         }
                         reason = why;
@@ -246,7 +246,7 @@ impl Engine for RaftEngine {
             if !matches!(result, Err(EngineError::Unavailable(_))) {
                 return result;
             }
-            // A transfer is an election, and a third peer can win it. Then that one is asked.
+            // A transfer of leadership starts an election, which a third peer can win. In that case the request is repeated to the winner.
             let heard_by = deadline.min(Instant::now() + TRANSFER_TRY);
             let won = tokio::time::timeout_at(heard_by, replaced(&mut leadership, then)).await;
             if won.is_err() || Instant::now() >= deadline {

@@ -22,14 +22,14 @@ use rscaler_model::PeerId;
 
 /// How often peers ask each other for their status.
 const PING_INTERVAL: Duration = Duration::from_millis(500);
-/// How long the new leader may take to answer a ping and to catch up before the handover, and the pause between attempts.
+/// Before a handover, the new leader has this long to answer a ping and to catch up. `ANSWER_PAUSE` is the pause between two pings.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 const ANSWER_PAUSE: Duration = Duration::from_millis(50);
-/// How long one attempt to hand over may take before the next.
+/// If an attempt to hand over leadership takes longer than this, the next attempt begins.
 pub(super) const TRANSFER_TRY: Duration = Duration::from_millis(500);
 const REFUSING_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The peers that do not answer: since when, and whether that has been logged.
+/// For each peer that does not answer, records since when it has been silent, and whether this has been logged.
 #[derive(Default)]
 struct Silent(Mutex<BTreeMap<PeerId, (Instant, bool)>>);
 
@@ -61,7 +61,7 @@ impl RaftEngine {
     /// Keeps [`Leadership`] up to date, and reports if openraft has stopped by itself.
     pub(super) async fn follow_raft(self: Arc<Self>) {
         let metrics = self.raft.metrics();
-        // On a leader, `metrics` changes with every entry, but `server` only with the leadership.
+        // On a leader, `metrics` changes with every entry, while `server` changes only when the leadership changes.
         let mut server = self.raft.server_metrics();
         let mut raft = Leadership::default();
         let mut since = Instant::now();
@@ -113,8 +113,8 @@ impl RaftEngine {
         }
     }
 
-    /// Whether this peer can't reach the leader or, if it leads itself, a majority. openraft keeps the old leader until
-    /// there is a new one, but callers that wait for decisions should not.
+    /// Whether this peer can't reach the leader or, if it is the leader, can't reach a majority. openraft keeps reporting the old leader
+    /// until a new one is elected, but callers that wait for decisions should not rely on that leader.
     fn is_cut_off(&self, now: Leadership) -> bool {
         let Some(leader) = now.leader else { return false };
         let metrics = self.raft.metrics();
@@ -198,8 +198,8 @@ impl RaftEngine {
         }
     }
 
-    /// Hands over leadership if most other voters get this peer's heartbeats, but can't connect to it. They start no
-    /// election then, and can neither write nor get work.
+    /// Hands over leadership if most other voters receive this peer's heartbeats but can't connect to it. Because of the heartbeats they
+    /// would never start an election, yet they can neither write nor get work.
     pub(super) async fn hand_over_when_unreachable(self: Arc<Self>) {
         let mut reached = Instant::now();
         loop {
@@ -240,8 +240,8 @@ impl RaftEngine {
         cut_off * 2 > alive.len() && alive.len() * 2 > voters.len()
     }
 
-    /// The leader according to other peers. Needed if the leader can't reach this peer, for example because this peer
-    /// has a new address.
+    /// Returns the leader that other peers report. This is needed if the leader can't reach this peer, for example because this peer has a
+    /// new address.
     pub(super) fn leader_hint(&self) -> Option<PeerId> {
         let statuses = self.statuses.lock();
         let known = statuses.values().filter(|status| status.is_alive() && status.pong.leader.is_some());
@@ -249,7 +249,7 @@ impl RaftEngine {
         newest.pong.leader.filter(|leader| *leader != self.local)
     }
 
-    /// Selects another voter that answers, accepts writes, and has most of the log.
+    /// Selects the voter with the longest log among the other voters that answer and accept writes.
     pub(super) fn best_successor(&self) -> Option<PeerId> {
         let voters: Vec<u64> = self.metrics().membership_config.membership().voter_ids().collect();
         let statuses = self.statuses();
@@ -308,7 +308,7 @@ impl RaftEngine {
         if !self.metrics().membership_config.membership().voter_ids().any(|voter| voter == to.0) {
             return Err(EngineError::Refused(format!("peer {to} is not a voter, so it can't lead")));
         }
-        // Its last status may be from before a restart, so ask it again.
+        // The last status of `to` may be from before it restarted, so it is asked again.
         let Some(link) = self.link(to, Lane::Control) else {
             return Err(EngineError::Refused(format!("the address of peer {to} is not known")));
         };
@@ -321,12 +321,12 @@ impl RaftEngine {
                 Ok(Pong { refuses: Some(reason), .. }) => {
                     return Err(EngineError::Refused(format!("peer {to} refuses writes: {reason}")));
                 }
-                // Waits until it has caught up. If it lacked entries, another peer would be elected.
+                // Waits until `to` has caught up. If it lacked entries, another peer would be elected.
                 Ok(Pong { last_log, .. }) if last_log < applied && may_wait => {
                     tokio::time::sleep(ANSWER_PAUSE).await
                 }
                 Ok(_) => break,
-                // Tries again, because it may have just restarted, and this peer may not have reconnected yet.
+                // Tries again, because `to` may have just restarted, and this peer may not have reconnected yet.
                 Err(_) if may_wait => tokio::time::sleep(ANSWER_PAUSE).await,
                 Err(error) => {
                     let why = format!("peer {to} does not answer, so it can't lead: {error}");

@@ -21,7 +21,7 @@ use rscaler_util::planted::{Bug, is_planted};
 /// The maximum size of one read, in bytes. A single larger entry is still returned.
 const READ_BYTES_MAX: usize = 1 << 20;
 
-/// The log as openraft uses it. Clones share it.
+/// Adapts the log to openraft. All clones use the same log.
 #[derive(Clone)]
 pub struct LogStore {
     wal: Arc<dyn Log>,
@@ -188,8 +188,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         }
         let next = *self.checkpointed.borrow();
         if log_id.index() >= next {
-            // Purging would leave nothing to start from. openraft purges only entries that are in a snapshot, and a
-            // snapshot contains a checkpoint. So this is a bug, and the only safe reaction is to stop.
+            // If these entries were purged, a restart could not rebuild the state. openraft purges only entries that are in a snapshot,
+            // and a snapshot contains a checkpoint. So this case is a bug, and the only safe reaction is to stop.
             return Err(io::Error::other(format!(
                 "the log must not be purged to {}: the checkpoint reaches only to {next}",
                 log_id.index()

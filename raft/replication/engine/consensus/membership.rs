@@ -22,7 +22,7 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 /// A learner has caught up if it lacks at most this many entries.
 const CAUGHT_UP_ENTRIES: u64 = 500;
 
-/// A change of Raft's membership towards the table.
+/// One step that brings Raft's membership closer to the replicated table of peers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Step {
     /// Completes a change that an earlier leader began.
@@ -51,7 +51,7 @@ pub(super) enum Blocked {
     LeaderHasNoSuccessor(PeerId),
 }
 
-/// The information that the leader decides on.
+/// The information from which the leader decides the next step.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct View {
     /// This peer, which is the leader.
@@ -92,7 +92,7 @@ impl View {
         self.wanted.get(&peer).is_some_and(|(role, _)| *role == PeerRole::Voter)
     }
 
-    /// Selects one of these voters to lead instead of this peer, if possible one that is not drained.
+    /// Selects one of `voters` to take over leadership from this peer. It prefers a peer that is not drained.
     fn successor(&self, voters: &BTreeSet<PeerId>) -> Option<PeerId> {
         let able = voters.iter().copied().filter(|peer| *peer != self.local && self.has_caught_up(*peer));
         able.filter(|peer| self.is_wanted_as_voter(*peer))
@@ -100,7 +100,7 @@ impl View {
     }
 }
 
-/// Decides on the next step, if one is needed. Pure.
+/// Decides on the next step, if one is needed. This function has no side effects.
 pub(super) fn next_step(view: &View) -> Result<Option<Step>, Blocked> {
     if view.wanted.is_empty() {
         // The control plane has not admitted its first peer yet.
@@ -248,7 +248,7 @@ fn only_node(peer: &PeerId, addr: &str) -> BTreeMap<u64, PeerAddress> {
     BTreeMap::from([(peer.0, PeerAddress { addr: addr.to_string() })])
 }
 
-/// Carries out a step. The error, which is that of the handover or of openraft, is only logged.
+/// Carries out a step. An error comes from the handover or from openraft, and is only logged.
 async fn take(consensus: &RaftEngine, step: &Step) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
     let (change, retain) = match step {
         Step::HandOver(to) => {

@@ -1,4 +1,4 @@
-//! The transport for openraft. Entries, heartbeats with votes, and snapshots each have a connection of their own.
+//! The transport for openraft. It uses three connections: one for entries, one for heartbeats and votes, and one for snapshots.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -30,8 +30,8 @@ use rscaler_model::PeerId;
 
 type Rpc<T> = Result<T, RPCError<TypeConfig>>;
 
-/// How long the answer to a batch of entries may take. The peer syncs them to disk first. If a peer is gone, its
-/// connection shows that earlier.
+/// How long the answer to a batch of entries may take. The peer syncs the entries to disk before it answers. If the peer is down, its
+/// connection fails before this timeout.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 /// How many batches of entries may wait for their answers. Each has at most 1 MiB, or a single entry.
 const PIPELINE_MAX: usize = 16;
@@ -98,7 +98,7 @@ impl Network {
             CallError::Failed(ref failure) if failure.code == FailureCode::Busy => {
                 RPCError::Network(NetworkError::from_string(error))
             }
-            // openraft waits before it tries an unreachable peer again. That is right for all errors that will persist.
+            // These errors will persist, so they are reported as `Unreachable`. openraft then waits before it tries the peer again.
             CallError::Unreachable(_) | CallError::Failed(_) | CallError::Format(_) => {
                 RPCError::Unreachable(Unreachable::from_string(error))
             }

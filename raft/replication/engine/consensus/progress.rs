@@ -63,8 +63,8 @@ async fn ask_leader(consensus: &RaftEngine) -> Vec<Progress> {
 }
 
 impl RaftEngine {
-    /// Asks other peers which peers belong to the control plane. It asks the peers in the state here. If that is still
-    /// empty, it asks those that this peer learned of when it joined.
+    /// Asks the peers in this peer's state which peers belong to the control plane. If the state is still empty, it asks the peers that
+    /// this peer learned of when it joined.
     pub async fn ask_who_belongs(&self, deadline: Instant) -> Vec<Neighbour> {
         let mut asked: Vec<PeerId> = self.replica.read(|state| state.peers().map(|(id, _)| id).collect());
         if asked.is_empty() {
@@ -92,8 +92,8 @@ impl RaftEngine {
         Some(members.map(|(id, _)| self.progress_of(PeerId(*id))).collect())
     }
 
-    /// The last committed entry that each member has on its disk. Empty if this peer does not lead. The leader's own
-    /// entry also counts only once it is synced, which may be after the others have acknowledged it.
+    /// Returns the last committed entry that each member has on its disk. The map is empty if this peer does not lead. The leader's own
+    /// log also counts only as far as it is synced, which may happen after the others have acknowledged an entry.
     pub fn acknowledged(&self) -> BTreeMap<PeerId, LogPosition> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -107,7 +107,7 @@ impl RaftEngine {
             .collect()
     }
 
-    /// The index of an entry that every peer has on its disk, according to the state. It may be some seconds old.
+    /// Returns the highest index that every peer has on its disk, as recorded in the state. The record may be some seconds old.
     pub fn acknowledged_by_all(&self) -> u64 {
         self.replica
             .read(|state| state.peers().map(|(peer, _)| state.acknowledged(peer).index).min().unwrap_or(0))

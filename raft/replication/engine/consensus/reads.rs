@@ -14,7 +14,7 @@ use rscaler_handle::EngineError;
 
 /// The maximum number of callers that may wait for the next round.
 pub(super) const QUEUE_MAX: usize = 4096;
-/// How long one round may take before it is tried again.
+/// If a round (one request to the leader) takes longer than this, it is tried again.
 const ROUND_MAX: Duration = Duration::from_millis(500);
 const PAUSE: Duration = Duration::from_millis(10);
 const NOT_CONFIRMED: &str = "no leader could confirm that it still leads";

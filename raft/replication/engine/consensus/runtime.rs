@@ -13,8 +13,8 @@ use tokio::runtime::{Builder, Handle, Runtime};
 
 use crate::engine::priority::raise_priority;
 
-/// One thread is enough. An entry passes through a dozen futures, and waking another thread for each would cost more
-/// than their work. Slow work goes through [`aside`].
+/// One thread is enough. An entry passes through a dozen futures, and waking another thread for each of them would take longer than their
+/// work. Slow work is moved off this thread with [`aside`].
 const THREADS: usize = 1;
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -59,7 +59,7 @@ impl RaftRuntime {
 impl Drop for RaftRuntime {
     fn drop(&mut self) {
         if let Some(runtime) = self.runtime.take() {
-            // Async code must not wait for the threads.
+            // This may run in async code, which must not block, so it does not wait for the threads.
             runtime.shutdown_background();
         }
     }

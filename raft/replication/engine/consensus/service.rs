@@ -113,8 +113,8 @@ impl Service for PeerService {
                 Kind::SnapshotOffer => self.snapshot_offer(request).await,
                 Kind::SnapshotPart => self.snapshot_part(request).await,
                 Kind::SnapshotRequest => self.snapshot_request(request).await,
-                // Dropping the request answers it with a failure. From that the converting peer learns that it can fetch a
-                // snapshot here.
+                // Dropping the request answers it with a failure. The failure tells the converting peer that it can fetch a snapshot from
+                // this peer.
                 Kind::Conversion => {}
                 // The server handles these itself.
                 Kind::Hello | Kind::Failure | Kind::Append | Kind::Join | Kind::Challenge => {}
@@ -166,7 +166,7 @@ async fn append_stream(consensus: &RaftEngine, first: Incoming, requests: &mut m
         if let Some(mut request) = next.take() {
             match request.read::<Append>().and_then(|append| append.into_raft().map_err(Failure::from)) {
                 Ok(append) => {
-                    // There is always room, since at most as many requests are in progress as the channel can hold.
+                    // The channel is never full, because at most as many requests are in progress as it can hold.
                     if feed.send(append).await.is_err() {
                         return request.answer::<Append>(Err(stopped("appends end"))).await;
                     }
@@ -334,8 +334,8 @@ impl PeerService {
         request.answer::<TellAddress>(answer).await;
     }
 
-    /// Checks the requesting peer against the state itself: a removed peer must not get the keys that were created
-    /// because of its removal.
+    /// Sends the keyring, after checking in the state that the requesting peer is still a member. A removed peer must not get the keys
+    /// that were created because of its removal.
     async fn keys(&self, request: Incoming) {
         let answer = self.started().and_then(|started| {
             if started.consensus.replica.read(|state| state.peer(request.from).is_none()) {
@@ -399,7 +399,7 @@ async fn manifest_with(consensus: &RaftEngine, index: u64) -> Result<Blob, Failu
         if consensus.replica.applied() < index {
             break;
         }
-        // Raft postpones it while another snapshot or a checkpoint is being written.
+        // Raft postpones the new snapshot while another snapshot or a checkpoint is being written.
         consensus.raft.trigger().snapshot().await.map_err(stopped)?;
         tokio::time::sleep(MAKE_PAUSE).await;
     }

@@ -37,7 +37,7 @@ const HANDOVER_MAX: Duration = Duration::from_secs(2);
 /// How long a recovered peer may take to apply its log.
 const RECOVERY_MAX: Duration = Duration::from_secs(3600);
 
-/// The parts of a peer of the Raft group.
+/// The components from which a peer of the Raft group is started.
 pub struct RaftParts {
     /// The number of this peer.
     pub local: PeerId,
@@ -51,7 +51,7 @@ pub struct RaftParts {
     pub machine: Applier,
     /// Sends and receives snapshots.
     pub snapshots: Arc<Snapshots>,
-    /// The state that the machine applies to.
+    /// The replicated state to which the machine applies entries.
     pub replica: Arc<SharedState>,
     /// The connections to other peers.
     pub links: Arc<Links>,
@@ -148,8 +148,9 @@ impl RaftEngine {
         self.raft.initialize(members).await.map_err(|error| Error::Initialize(error.to_string()))
     }
 
-    /// If the log names this peer alone but the state still has others, as after a recovery, waits until the log is applied. Until
-    /// then its last entries are not committed, and a leader among those others could replace them.
+    /// After a recovery, Raft's membership contains only this peer while the state still lists other peers. In that case this function
+    /// waits until the whole log is applied. Before that, the last entries are not committed, and a leader among the other peers could
+    /// replace them.
     pub(crate) async fn finish_recovery(&self) -> Result<(), Error> {
         let local = self.local.0;
         let is_only_member = self.raft.with_raft_state(move |raft| {

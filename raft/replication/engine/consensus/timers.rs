@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-/// Raft's timers: how often the leader sends heartbeats, and when followers give up on it.
+/// Raft's timers: how often the leader sends heartbeats, and how long followers wait before they start an election.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Timers {
     /// The time between two heartbeats.
@@ -8,7 +8,7 @@ pub struct Timers {
     /// The shortest time that a follower waits for a heartbeat, after the leader's lease is over, before it starts an
     /// election.
     pub election_min: Duration,
-    /// The longest time that it waits. The lease has the same length.
+    /// The longest time that a follower waits before it starts an election. The leader's lease has the same length.
     pub election_max: Duration,
     /// Whether the leader sends entries again to a peer that acknowledged them and then lost them. If false, openraft
     /// panics instead. Simulations use that, because no peer may lose such entries.
@@ -23,8 +23,8 @@ impl Default for Timers {
 }
 
 impl Timers {
-    /// Timers with which a follower starts an election after about `election_timeout` without a heartbeat. That must be at least
-    /// four times `heartbeat`.
+    /// Creates timers with which a follower starts an election after about `election_timeout` without a heartbeat. `election_timeout` must
+    /// be at least four times `heartbeat`.
     pub fn of(heartbeat: Duration, election_timeout: Duration) -> Timers {
         Timers {
             heartbeat,

@@ -22,17 +22,17 @@ use crate::engine::store::{BlockKey, Blocks, Error as StoreError, Manifest, Snap
 pub(super) type SnapshotData = SnapshotHandle;
 pub(super) type SnapshotOf = openraft::type_config::alias::SnapshotOf<TypeConfig, SnapshotData>;
 
-/// The id in a request for a block that belongs to no particular snapshot. A snapshot has at least one entry, so its id is
-/// never 0.
+/// A request uses this snapshot id to ask for a block that belongs to no particular snapshot. A real snapshot has at least one entry, so
+/// its id is never 0.
 const OF_NONE: u64 = 0;
 const PARTS_UNDER_WAY_MAX: usize = 8;
 const PARTS_LISTED_MAX: usize = 256;
 const PART_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a peer may take to create a snapshot for another one.
 pub(super) const MAKE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The limit for receiving snapshots, which leaves capacity for other work: about 64 MiB a second.
+/// Snapshots are received at no more than this many bytes per millisecond (about 64 MiB a second), to leave capacity for other work.
 const BYTES_PER_MS_MAX: u64 = 64 << 10;
-/// How many parts in all may arrive damaged. Each of them is requested again.
+/// A damaged part is requested again, at most this many times in one transfer. After that the transfer fails.
 const DAMAGED_MAX: u32 = 16;
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -56,7 +56,7 @@ pub(super) struct SnapshotPart {
     pub(super) part: Part,
 }
 
-/// A part of a snapshot. The order is part of the format: only append.
+/// A part of a snapshot. The order of the variants is part of the format, so add new ones only at the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) enum Part {
     /// A section of its rows.

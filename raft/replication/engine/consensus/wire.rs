@@ -51,7 +51,8 @@ struct WireEntry {
     content: Content,
 }
 
-/// The content of an entry, in the same envelopes as in the log. The order is part of the format: only append.
+/// The content of an entry, in the same envelopes as in the log. The order of the variants is part of the format, so add new ones only at
+/// the end.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 enum Content {
     Blank,
@@ -80,7 +81,7 @@ impl WireEntry {
     }
 }
 
-/// Entries after `prev`. A heartbeat has none.
+/// Carries the log entries that follow `prev`. A heartbeat carries no entries.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Append {
     vote: Vote,
@@ -145,7 +146,7 @@ impl From<AppendResult> for Appended {
     fn from(result: AppendResult) -> Appended {
         match result {
             Ok(matching) => Appended::Matches(positions(matching)),
-            // Without the hint, the leader finds the last common entry by a binary search.
+            // openraft's hint is not sent. The leader then finds the last common entry by a binary search.
             Err(AppendError::Conflict { log_id, hint: _ }) => Appended::Conflict(to_position(log_id)),
             Err(AppendError::HigherVote(vote)) => Appended::HigherVote(vote.into()),
         }
@@ -199,8 +200,8 @@ impl From<VoteRequest> for AskVote {
 impl AskVote {
     /// Converts the request for a voter whose current vote is `own`.
     ///
-    /// openraft needs to know which leader hands over, and the message does not say. But it is the leader of
-    /// the term before the candidate's, and a term has only one leader.
+    /// openraft needs to know which leader hands over leadership, but the message does not contain this. It can be derived: it is the
+    /// leader of the term before the candidate's term, and a term has only one leader.
     pub(crate) fn into_raft(self, own: RaftVote) -> VoteRequest {
         let follows_that_leader = own.committed && self.vote.term.checked_sub(1) == Some(own.leader_id.term);
         let mut request = VoteRequest::new(self.vote.into(), self.last.map(to_log_id));
@@ -328,7 +329,8 @@ pub(crate) struct Propose {
 /// The result for one payload of [`Propose`].
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Proposed {
-    /// It was committed and applied. Or it was refused before that, with the same outcome as applying it would have.
+    /// The payload was committed and applied. This variant is also used if the leader rejected the payload before committing it, with the
+    /// same outcome that applying it would have had.
     Applied(Outcome),
     /// It was not committed, because this peer does not lead, or is not ready yet.
     NotLeader,
@@ -392,7 +394,7 @@ impl Request for AskProgress {
     type Answer = Vec<Progress>;
 }
 
-/// Asks for rows of the state, to find differences. The order is part of the format: only append.
+/// Asks for rows of the state, to find differences. The order of the variants is part of the format, so add new ones only at the end.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum AskRows {
     /// Keys and hashes of the rows after the key `after`, as they were after the entry at `index`.
@@ -413,7 +415,7 @@ impl Request for AskRows {
     type Answer = Rows;
 }
 
-/// A question that this package does not interpret. The bytes carry their own version.
+/// A question that this crate transports but does not interpret. The bytes contain their own version.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct AskPeer {
     pub(crate) question: Blob,

@@ -20,8 +20,8 @@ pub trait Logs: Send + Sync + 'static {
     fn acknowledged(&self) -> BTreeMap<PeerId, LogPosition>;
 }
 
-/// Access to [`Logs`] once this peer has read its log and state. Until then it accepts every peer and takes no part in
-/// Raft. Then it closes its connections, and checks the peers when they connect again.
+/// Gives access to [`Logs`] once this peer has read its log and state. Until then, this peer accepts every other peer and takes no part in
+/// Raft. Afterwards it closes its connections, so that it can check the other peers when they connect again.
 #[derive(Default)]
 pub struct Acknowledgements {
     logs: watch::Sender<Option<Weak<dyn Logs>>>,
@@ -33,9 +33,9 @@ impl Acknowledgements {
         self.logs.send_replace(Some(logs));
     }
 
-    /// Returns once this peer checks others.
+    /// Waits until this peer has started to check other peers.
     pub async fn begun(&self) {
-        // The sender lives as long as `self`.
+        // This can't fail, because the sender lives as long as `self`.
         let _ = self.logs.subscribe().wait_for(Option::is_some).await;
     }
 
@@ -44,8 +44,8 @@ impl Acknowledgements {
         self.logs().map(|logs| logs.last())
     }
 
-    /// What the others have acknowledged by now. Take this before a peer says where its log ends: it may acknowledge
-    /// more entries while its greeting is on the way.
+    /// Returns what the other peers have acknowledged so far. Call this before a peer reports where its log ends, because that peer may
+    /// acknowledge more entries while its greeting is on the way.
     pub fn noted(&self) -> AcknowledgedAt {
         AcknowledgedAt(self.logs().map(|logs| logs.acknowledged()))
     }
@@ -59,7 +59,7 @@ impl Acknowledgements {
 pub struct AcknowledgedAt(Option<BTreeMap<PeerId, LogPosition>>);
 
 impl AcknowledgedAt {
-    /// Whether peers can be checked with it.
+    /// Whether this record can be used to check peers. It can't if it was taken before this peer had read its log and state.
     pub fn judges(&self) -> bool {
         self.0.is_some()
     }

@@ -115,7 +115,7 @@ impl PeerCertificate {
 fn read_subject(name: &str) -> Option<(ControlPlaneId, PeerId)> {
     let (peer, control_plane) = name.strip_prefix("peer-")?.strip_suffix(".rscaler")?.split_once('.')?;
     let read = (control_plane.parse().ok()?, peer.parse().ok()?);
-    // Accept one spelling only: `peer-01` is not `peer-1`.
+    // Accepts only the canonical spelling of a name. For example, `peer-01` is not accepted for `peer-1`.
     (subject(read.0, read.1) == name).then_some(read)
 }
 

@@ -39,16 +39,17 @@ const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 const HANDSHAKE_BYTES_MAX: usize = 4 << 10;
-/// After how many refusals in a row a peer's process counts as gone. A peer that is very busy may close a single connection.
+/// A peer's process counts as stopped after this many refused connections in a row. One refusal is not enough, because a very busy peer
+/// may close a single connection.
 const REFUSALS_MIN: u32 = 3;
 
-/// How the error of [`Wire::connect`] ends if the machine answers, but no process takes the connection.
+/// The error message of [`Wire::connect`] ends with this text if the machine answers, but no process accepts the connection.
 pub const HUNG_UP: &str = "the connection is refused";
 
 /// One of the connections to a peer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Lane {
-    /// Heartbeats, votes, questions, small proposals: only messages that take a moment.
+    /// Carries only short messages: heartbeats, votes, questions and small proposals.
     Control,
     /// Log entries, in order.
     Log,
@@ -109,7 +110,7 @@ pub struct Connected {
     pub refused: BoxFuture<'static, ()>,
 }
 
-/// Bytes in both directions.
+/// A byte stream that can be both read and written.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
@@ -152,7 +153,7 @@ impl Dialer {
         self.removed.clone()
     }
 
-    /// Set once another peer says that this one lacks entries that it has acknowledged. Describes what is missing.
+    /// Reports when another peer says that this peer has lost entries that it had acknowledged. The text describes what is missing.
     pub fn forgot(&self) -> watch::Receiver<Option<String>> {
         self.forgot.clone()
     }
@@ -237,9 +238,9 @@ impl Link {
         matches!(&*self.shared.state.borrow(), State::Up(connection) if !connection.is_closed())
     }
 
-    /// Whether the last connections were refused, which means that the peer's process is gone. This is not so for a process
-    /// that is only paused, because its system still accepts connections, nor for a machine that is cut off, because it does
-    /// not answer at all.
+    /// Whether the last connections were refused, which means that the peer's process has stopped. A paused process does not cause
+    /// refusals, because its operating system still accepts connections. An unreachable machine does not cause them either, because it
+    /// does not answer at all.
     pub fn is_refused(&self) -> bool {
         self.shared.refusals.load(Ordering::Relaxed) >= REFUSALS_MIN
     }
@@ -317,7 +318,7 @@ impl Link {
         if !begun {
             return;
         }
-        // A weak reference, so that a link that is no longer used is dropped with its connection.
+        // Uses a weak reference, so that an unused link is dropped together with its connection.
         let link = Arc::downgrade(&self.shared);
         let dialer = Arc::clone(&self.shared.dialer);
         let target = self.shared.target;
@@ -392,8 +393,8 @@ impl Destination<'_> {
         format!("peer {target} at {addr}: {what}: {error}")
     }
 
-    /// Reports a connection that is closed at once as [`HUNG_UP`], too. A proxy in front of a port at which nobody listens
-    /// accepts the connection, and then closes it.
+    /// Describes an I/O error. A connection that is closed at once is also reported as [`HUNG_UP`], because a proxy accepts a connection
+    /// and then closes it if no process listens behind the proxy.
     fn describe_io(self, what: &str, error: &std::io::Error) -> String {
         match error.kind() {
             ErrorKind::ConnectionRefused

@@ -59,7 +59,7 @@ pub enum Kind {
     Progress = 51,
     /// Asks for rows of the state, to find differences.
     Rows = 52,
-    /// Carries a question that this package does not interpret.
+    /// Carries a question that this crate transports but does not interpret.
     Ask = 53,
     /// Asks for the peers of the control plane.
     Peers = 54,
@@ -67,7 +67,8 @@ pub enum Kind {
     Keys = 55,
     /// A payload for the leader to commit with its next write.
     ProposeUnhurried = 56,
-    /// Asks a peer that converts the data of an earlier release how far its log reaches, and whom it supports.
+    /// Asks a peer that is converting the data of an earlier release where its log ends, and which peer it supports in the election of the
+    /// conversion.
     Conversion = 57,
     /// Announces the address at which the sender can be reached.
     Address = 58,
@@ -105,8 +106,8 @@ impl Kind {
         Kind::Address,
     ];
 
-    /// Whether a peer that is missing in the state here may send it, because Raft needs it. All other kinds would give
-    /// data away.
+    /// Whether a peer may send this kind of request even if this peer's state does not list it. Only the kinds that Raft needs are
+    /// allowed, because all others would reveal data.
     pub fn is_for_all_of_raft(self) -> bool {
         match self {
             Kind::Ping
@@ -145,7 +146,7 @@ impl Kind {
 pub struct Frame {
     /// Pairs an answer with its request.
     pub req: u64,
-    /// Its kind. `Err` with the number if this version does not know it.
+    /// The kind of the frame. It is `Err` with the raw number if this version does not know the kind.
     pub kind: Result<Kind, u16>,
     /// Whether it answers a request.
     pub is_answer: bool,

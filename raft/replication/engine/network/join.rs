@@ -26,7 +26,8 @@ pub use rscaler_model::secrets::join_token::{InvalidToken, JoinToken, TOKEN_LIFE
 use rscaler_model::secrets::{Keyring, SecretBytes};
 
 const CONNECT_MAX: Duration = Duration::from_secs(5);
-/// Longer than the answering peer takes to time out, so that its error message arrives.
+/// How long the new peer waits for an answer. This is longer than the timeout of the answering peer, so that the error message of that
+/// peer still arrives.
 const ANSWER_MAX: Duration = Duration::from_secs(40);
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
@@ -91,7 +92,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether it makes sense to try again.
+    /// Whether the error is temporary, so that another attempt may succeed.
     pub fn is_passing(&self) -> bool {
         match self {
             Error::Connect { .. } | Error::Broken { .. } => true,
@@ -106,7 +107,7 @@ impl Error {
 /// The details that a new peer sends when it asks to join.
 #[derive(Clone, Debug)]
 pub struct Applicant {
-    /// The name it wants.
+    /// The name that the new peer asks for.
     pub name: String,
     /// `host:port` where other peers will reach it.
     pub peer_addr: String,

@@ -17,14 +17,14 @@ use rscaler_model::{Fingerprint, Neighbour, PeerId};
 pub enum Standing {
     /// A peer in the state. It may ask for everything.
     Member,
-    /// Not in the state here, but needed by Raft: a peer that joined later than this state, or one that was removed and
-    /// is still in Raft's membership. It is given no data.
+    /// The peer is not in this peer's state, but Raft needs it. Either it joined after the last entry that was applied here, or it was
+    /// removed and is still in Raft's membership. It is given no data.
     RaftOnly,
     /// The peer was removed. Its key does not matter.
     Removed,
     /// It uses a peer's number with a key that does not belong to that peer.
     OtherKey,
-    /// It may have joined later than the state here. Other peers are asked about it.
+    /// The peer is not known here. It may have joined after the last entry that was applied here, so other peers are asked about it.
     Unknown,
 }
 
@@ -44,8 +44,8 @@ pub struct Keys {
 }
 
 impl Keys {
-    /// The keys for a peer that has not loaded its state yet: of the peers that it learned of when it joined, or knew when
-    /// it stopped.
+    /// Returns the keys to use before this peer has loaded its state. They belong to the peers that it learned of when it joined, or that
+    /// it knew when it last stopped.
     pub fn of_neighbours(neighbours: &[Neighbour]) -> Keys {
         Keys { others: neighbours.iter().map(|known| (known.peer, known.key)).collect(), ..Keys::default() }
     }
@@ -61,8 +61,9 @@ impl Keys {
         if *known == key { standing } else { Standing::OtherKey }
     }
 
-    /// Returns the keys for a newer state: with its peers, the last number that it has given, and the members of the
-    /// Raft group. Peers that are known from elsewhere are kept while Raft needs them.
+    /// Returns the keys for a newer state. `members` are the peers in that state, `last` is the highest peer number that it has assigned,
+    /// and `raft` are the members of the Raft group. A known peer that is not in `members` is kept if it is newer than the state, or if
+    /// Raft still needs it.
     pub fn follow(
         &self,
         members: BTreeMap<PeerId, Fingerprint>,
@@ -137,7 +138,7 @@ impl KnownPeers {
         standing
     }
 
-    /// Returns when an unknown peer has connected, at once if that has happened since the last call.
+    /// Waits until an unknown peer connects. Returns at once if one has connected since the last call.
     pub async fn stranger(&self) {
         self.strangers.notified().await;
     }

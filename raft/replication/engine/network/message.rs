@@ -51,7 +51,7 @@ pub struct Hello {
     pub control_plane: ControlPlaneId,
     /// The sender. Must match its certificate.
     pub peer: PeerId,
-    /// Random, new at each start of the process.
+    /// A random number that changes at each start of the sender's process.
     pub boot: u128,
     /// The last entry of its log. Absent while the peer starts.
     pub last: Option<LogPosition>,
@@ -64,7 +64,7 @@ pub struct Welcome {
     pub protocol: u16,
     /// The id of the peer that accepted the connection.
     pub peer: PeerId,
-    /// Random, new at each start of the process.
+    /// A random number that changes at each start of the sender's process.
     pub boot: u128,
     /// The last entry of its log. Absent while the peer starts.
     pub last: Option<LogPosition>,
@@ -85,7 +85,8 @@ pub struct Failure {
     pub message: String,
 }
 
-/// Kinds of failures, by how the requesting side can react. The order is part of the format: only append.
+/// Kinds of failures, grouped by how the requesting side can react. The order of the variants is part of the format, so add new ones only
+/// at the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum FailureCode {
     /// This peer does not lead, or can't serve the request now. Try again, or ask another peer.
@@ -128,7 +129,7 @@ pub struct Pong {
     pub last_log: u64,
     /// Index of the last entry it applied.
     pub applied: u64,
-    /// Why it would refuse writes as leader: its disk is nearly full.
+    /// The reason why the peer would refuse writes as the leader. It is set if its disk is nearly full.
     pub refuses: Option<String>,
 }
 
@@ -148,7 +149,7 @@ pub struct Join {
     pub secret: SecretBytes,
     /// The fingerprint of its key. From then on the other peers recognise it by that key.
     pub key: Fingerprint,
-    /// The name it wants.
+    /// The name that the new peer asks for.
     pub name: String,
     /// `host:port` where other peers will reach it.
     pub peer_addr: String,
@@ -165,11 +166,11 @@ pub struct Challenge {
 
 impl Request for Challenge {
     const KIND: Kind = Kind::Challenge;
-    /// See [`rscaler_model::secrets::join_token::prove`].
+    /// The answer is the proof that [`rscaler_model::secrets::join_token::prove`] computes.
     type Answer = [u8; 32];
 }
 
-/// What a new peer receives.
+/// The data that a new peer receives when it is admitted.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Joined {
     /// The id that the control plane has assigned to the new peer.

@@ -33,12 +33,12 @@ use super::message::{self, Challenge, Failure, FailureCode, Hello, Join, Request
 use super::tls::{self, Tls};
 use rscaler_model::PeerId;
 
-/// Bounds of the peer port.
+/// Limits for the connections to the peer port.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// Maximum number of connections in all.
     pub connections_max: usize,
-    /// Maximum number of those that have not authenticated yet or want to join. A further one closes the oldest, so
+    /// The maximum number of connections that have not authenticated yet or want to join. If one more arrives, the oldest is closed, so
     /// that idle connections can't keep peers out.
     pub strangers_max: usize,
     /// Maximum number of connections of one peer.
@@ -123,7 +123,7 @@ struct Shared {
     stop: CancellationToken,
     connections: TaskTracker,
     per_peer: Mutex<HashMap<PeerId, usize>>,
-    /// Cancels each connection that has not authenticated yet or wants to join, the oldest first.
+    /// One cancellation token for each connection that has not authenticated yet or wants to join. The oldest comes first.
     unauthenticated: Mutex<VecDeque<CancellationToken>>,
 }
 
@@ -442,7 +442,7 @@ struct UnauthenticatedSlot {
 
 impl Drop for UnauthenticatedSlot {
     fn drop(&mut self) {
-        // A cancelled token was already removed from the list. Tokens are equal if they cancel the same thing.
+        // If this token was cancelled, it was already removed from the list. Two tokens are equal if they cancel the same connection.
         let mut tokens = self.shared.unauthenticated.lock();
         if let Some(at) = tokens.iter().position(|token| *token == self.token) {
             tokens.remove(at);

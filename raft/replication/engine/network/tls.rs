@@ -86,17 +86,18 @@ impl Tls {
         })
     }
 
-    /// For incoming connections of peers. The server checks who they are when they greet.
+    /// Returns the configuration for incoming connections of peers. The server checks a peer's identity later, when the peer sends its
+    /// greeting.
     pub fn peers(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.peers)
     }
 
-    /// For incoming connections of clients that want to join.
+    /// Returns the configuration for incoming connections of clients that want to join.
     pub fn joiners(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.joiners)
     }
 
-    /// For connections to other peers. Use [`Tls::name_of`] as the server name.
+    /// Returns the configuration for connections to other peers. Use [`Tls::name_of`] as the server name.
     pub fn client(&self) -> Arc<ClientConfig> {
         Arc::clone(&self.client)
     }

@@ -102,9 +102,9 @@ impl BlockInfo {
 /// A block to be stored.
 #[derive(Clone, Debug)]
 pub struct NewBlock {
-    /// Its description. `bytes` and `crc` are computed when the block is stored.
+    /// The description of the block. Its fields `bytes` and `crc` are computed when the block is stored.
     pub info: BlockInfo,
-    /// Its content, at most [`NewBlock::BYTES_MAX`].
+    /// The encoded block. It has at most [`NewBlock::BYTES_MAX`] bytes.
     pub bytes: Arc<[u8]>,
 }
 

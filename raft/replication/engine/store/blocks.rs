@@ -85,7 +85,7 @@ impl Blocks {
         read
     }
 
-    /// Waits until a damaged block is found. Each one is returned once, and again if it is read again.
+    /// Waits until a damaged block is found, and returns its key. A block is returned once, and again only if another read of it fails.
     pub async fn damaged(&self) -> BlockKey {
         loop {
             if let Some(key) = self.damaged.keys.lock().pop_first() {

@@ -24,11 +24,12 @@ use rscaler_series::RowChange;
 use rscaler_state::is_measurement;
 
 const SCHEMA: u16 = 7;
-/// The schema in which all rows were in sled.
+/// The older checkpoint schema, which stored all rows in sled and had no layers.
 const SCHEMA_WITHOUT_LAYERS: u16 = 6;
 /// How many bytes are copied at a time. They stay in memory until they are synced.
 const COPY_BYTES: usize = 4 << 20;
-/// More layers than this are merged, however small they are. Reading needs an open file and a buffer for each.
+/// If there are more layers than this, they are merged even if they are small, because reading needs an open file and a buffer for each
+/// layer.
 const LAYERS_MAX: usize = 32;
 const RECORD_KEY: &[u8] = b"\0\0\0\0checkpoint";
 const PUTS_KEY: &[u8] = b"\0\0\0\0puts";
@@ -70,7 +71,7 @@ pub(super) struct Rows {
     tree: Arc<dyn Tree>,
     layers: Layers,
     record: Record,
-    /// The layers that were last measured, and the size that they would have as one.
+    /// Caches the last measurement: the layers that were measured, and the size that they would have if they were merged.
     measured: Option<(Vec<Layer>, u64)>,
     /// How many times blocks had been stored when the checkpoint was written.
     puts: u64,
@@ -136,7 +137,7 @@ impl Rows {
         &self.record.applied
     }
 
-    /// How many times blocks had been stored, at least, when the checkpoint was written.
+    /// At least this many writes of blocks had happened when the checkpoint was written.
     pub(super) fn puts(&self) -> u64 {
         self.puts
     }
@@ -170,7 +171,7 @@ impl Rows {
         self.commit(batch, Record { generation, applied }, puts)
     }
 
-    /// Adds the changes to the batch that replace a row in sled, or remove it if `value` is `None`.
+    /// Adds to the batch the changes that replace a row in sled. If `value` is `None`, the changes remove the row.
     fn change(
         &self,
         generation: &mut Generation,
@@ -216,9 +217,9 @@ impl Rows {
             must_move |= is_measurement(&row?.0);
         }
         self.layers.rows(&self.record.generation.layers)?.try_for_each(|row| row.map(drop))?;
-        // Writes the record again before any file changes. It then has the present schema, which older versions refuse. It
-        // is also durable then: if the last process was killed before its sync, a power failure could otherwise bring back
-        // the record with the older layers.
+        // Writes the record again before any file changes, for two reasons. First, the record then has the present schema, which older
+        // versions refuse. Second, it is then durable. If the last process was killed before its sync, a power failure could otherwise
+        // bring back the record that lists the older layers.
         self.commit(Batch::default(), self.record.clone(), self.puts)?;
         self.layers.keep_only(&self.record.generation.layers)?;
         if !must_move {
@@ -234,7 +235,7 @@ impl Rows {
         self.tree.range(&generation.to_be_bytes(), next.as_ref().map(<[u8; 4]>::as_slice))
     }
 
-    /// All rows. They are only known to be whole when the last one was read without an error.
+    /// Iterates over all rows. The caller may trust them only after it has read the last one without an error.
     pub(super) fn iter(&self) -> Result<impl Iterator<Item = Result<Row, Error>> + use<>, Error> {
         self.iter_generation(&self.record.generation)
     }
@@ -256,7 +257,8 @@ impl Rows {
         std::iter::from_fn(move || rows.next_row().transpose())
     }
 
-    /// Begins to write other rows next to the current ones. No checkpoint may be written before they are switched to.
+    /// Begins to write a new generation of rows next to the current one. No checkpoint may be written until the new generation has become
+    /// the current one.
     pub(super) fn begin_generation(&mut self) -> NewGeneration {
         self.next_generation += 1;
         self.writer(self.next_generation - 1, &self.record.generation.layers)
@@ -287,8 +289,8 @@ impl Rows {
         self.layers.keep_only(&self.record.generation.layers)
     }
 
-    /// Merges all layers into one, if they are too many or have too much garbage, and there is room. `spare_bytes` of garbage are allowed
-    /// in any case.
+    /// Merges all layers into one if there are too many or they contain too much garbage, and if there is enough disk space. `spare_bytes`
+    /// of garbage are always allowed.
     pub(super) fn merge_layers_if_due(
         &mut self,
         garbage: Garbage,
@@ -299,8 +301,8 @@ impl Rows {
         let layers = &mut record.generation.layers;
         let total = layers.iter().map(|layer| layer.bytes).sum::<u64>();
         let are_many = layers.len() > LAYERS_MAX;
-        // A busy peer measures the garbage only when the layers are twice as large as their rows were last time, because
-        // measuring reads all layers.
+        // Measuring the garbage reads all layers. So a busy peer measures only when the layers have grown to twice the size that their
+        // live rows had at the last measurement.
         let live_before =
             self.measured.as_ref().map(|(_, live)| *live).or(layers.first().map(|first| first.bytes));
         let may_wait = layers.len() < 2 || garbage == Garbage::Much && total < 2 * live_before.unwrap_or(0);
@@ -428,7 +430,7 @@ pub(super) struct NewGeneration {
 }
 
 impl NewGeneration {
-    /// Each key may come once. Measurements must come in [`layers::order`].
+    /// Adds a row. Each key may be added only once. Measurements must be added in [`layers::order`].
     pub(super) fn add(&mut self, (key, value): Row) -> Result<(), Error> {
         if is_measurement(&key) { self.layer.add(key, Some(&value)) } else { self.add_to_sled((key, value)) }
     }
@@ -451,7 +453,7 @@ impl NewGeneration {
         self.db.sync()
     }
 
-    /// Makes it durable, for [`Rows::switch`].
+    /// Makes the generation durable, so that it can be passed to [`Rows::switch`].
     pub(super) fn finish(mut self) -> Result<Generation, Error> {
         self.write()?;
         self.generation.layers.extend(self.layer.finish()?);

@@ -10,7 +10,7 @@ use super::volume::{Database, Volume};
 /// How much disk space must stay free, so that the stored data can be opened again.
 pub(super) const FREE_BYTES_MIN: u64 = 16 << 20;
 
-/// The cache for the copy, which is only written to, and only once.
+/// The size of sled's cache for the copy. It can be small, because the copy is written once and not read.
 const COPY_CACHE_BYTES: u64 = 4 << 20;
 
 /// The expected size of the first copy, in percent of the live data.
@@ -20,11 +20,11 @@ const COPY_PERCENT: u64 = 200;
 /// written, and applied changes have to wait.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Garbage {
-    /// None. Used if the disk is nearly full.
+    /// No garbage is allowed. This is used if the disk is nearly full.
     No,
-    /// Half as much as there is live data. Each byte of garbage then costs copying two bytes.
+    /// The garbage may be half as large as the live data. Removing one byte of garbage then costs copying two bytes.
     Little,
-    /// As much as there is live data. Used while much is written.
+    /// The garbage may be as large as the live data. This is used while the peer writes a lot.
     Much,
 }
 
@@ -47,8 +47,8 @@ enum Verdict {
     NoRoom,
 }
 
-/// Decides about a file of `size` bytes with `live` bytes of live data. A copy would take about `copy` bytes. A file
-/// with less than `spare` bytes of garbage is never copied.
+/// Decides whether to copy a file of `size` bytes with `live` bytes of live data. A copy would take about `copy` bytes. A file with less
+/// than `spare` bytes of garbage is never copied.
 fn judge(garbage: Garbage, size: u64, live: u64, copy: u64, free: u64, spare: u64) -> Verdict {
     if size <= copy + garbage.bytes_max(live) + spare {
         Verdict::Keep
@@ -65,7 +65,7 @@ pub(super) struct Compacted {
     volume: Arc<dyn Volume>,
     dir: PathBuf,
     cache_bytes: u64,
-    /// With less garbage than this it is never copied, in bytes.
+    /// The database is never copied while it has fewer bytes of garbage than this.
     garbage_bytes: u64,
     /// The size of the live data when it was last measured.
     live_bytes: u64,
@@ -159,7 +159,7 @@ impl Compacted {
         self.volume.rename(&self.dir, &old)?;
         self.volume.rename(&fresh_dir(&self.dir), &self.dir)?;
         self.db = self.volume.database(&self.dir, self.cache_bytes)?;
-        // Ignore small databases, because a new file of sled already has a certain size.
+        // Updates the estimate only from large databases, because even an empty file of sled has a certain size.
         if self.live_bytes > self.garbage_bytes {
             self.copy_percent = self.db.size_on_disk()? * 100 / self.live_bytes + 1;
         }
@@ -189,8 +189,8 @@ fn begin_fresh(volume: &dyn Volume, dir: &Path) -> Result<Arc<dyn Database>, Err
     volume.database(&fresh, COPY_CACHE_BYTES)
 }
 
-/// Cleans up after a crash during [`Compacted::replace`]. Before the second rename the old directory counts, after it
-/// the new one.
+/// Cleans up after a crash during [`Compacted::replace`]. If the crash came before the second rename, the old directory is used. Otherwise
+/// the new one is used.
 pub(crate) fn recover_dir(volume: &dyn Volume, dir: &Path) -> Result<(), Error> {
     let old = dir.with_extension("old");
     if volume.is_dir(&old) && !volume.is_dir(dir) {

@@ -11,7 +11,7 @@ pub struct StoreConfig {
     pub rows_cache_bytes: u64,
     /// Memory for recently read blocks, in bytes.
     pub read_cache_bytes: u64,
-    /// A file of sled with less garbage than this is never copied, in bytes.
+    /// A file of sled is never copied while it has fewer bytes of garbage than this.
     pub garbage_bytes: u64,
 }
 

@@ -48,7 +48,7 @@ struct Shared {
     fatal: Fatal,
 }
 
-/// Runs jobs in place, instead of on the thread.
+/// Runs jobs on the calling thread instead of on the storage thread.
 struct Here {
     worker: Mutex<Worker>,
     lag: Arc<dyn Fn() -> Duration + Send + Sync>,
@@ -83,12 +83,12 @@ pub(crate) struct Worker {
     pub(super) pins: Arc<Pins>,
     pub(super) volume: Arc<dyn Volume>,
     of_rows: Compacted,
-    /// With less garbage than this, no segment or layer is rewritten.
+    /// No segment or layer is rewritten while there are fewer bytes of garbage than this.
     spare_bytes: u64,
     pulse: Arc<Pulse>,
 }
 
-/// Room in the queue for one job.
+/// A reserved place in the queue for one job.
 pub(crate) struct Slot {
     shared: Arc<Shared>,
     permit: OwnedSemaphorePermit,
@@ -166,12 +166,12 @@ impl Database {
         replied.blocking_recv().unwrap_or(Err(Error::Closed))
     }
 
-    /// Whether jobs run in place.
+    /// Whether jobs run on the calling thread instead of on the storage thread.
     pub(crate) fn is_in_place(&self) -> bool {
         self.shared.here.is_some()
     }
 
-    /// Does blocking work outside the async runtime, or in place if jobs run in place.
+    /// Runs blocking work outside the async runtime. If there is no storage thread, the work runs on the calling thread.
     ///
     /// # Errors
     /// If the work panics or the runtime ends.
@@ -193,7 +193,7 @@ impl Database {
         drop(self.shared.push(None, job));
     }
 
-    /// Reads blocks on the calling thread, which must be allowed to block.
+    /// Returns the catalog, which reads blocks on the calling thread. That thread must be allowed to block.
     pub(super) fn catalog(&self) -> &Catalog {
         &self.shared.catalog
     }
@@ -252,7 +252,7 @@ impl Shared {
         replied
     }
 
-    /// Not generic, so that it is compiled once and not for each job.
+    /// This function is not generic, so that it is compiled once and not for each job.
     fn push_boxed(self: &Arc<Self>, permit: Option<OwnedSemaphorePermit>, job: Job) {
         let mut queue = self.queue.lock();
         if !queue.closing {
@@ -272,10 +272,11 @@ impl Shared {
         }
     }
 
-    /// Runs all waiting jobs in place.
+    /// Runs all waiting jobs on the calling thread.
     fn run_queued(&self) {
         let Some(here) = &self.here else { return };
-        // A job must not start another one in place, since it would wait for itself. No job does.
+        // A job must not start another job on the calling thread, because it would wait for this lock, which it holds itself. No existing
+        // job does that.
         let mut worker = here.worker.lock();
         loop {
             let Some((job, permit)) = self.queue.lock().jobs.pop_front() else { break };
@@ -336,7 +337,7 @@ impl Drop for Database {
         self.shared.slots.close();
         self.shared.wake.notify_one();
         self.shared.run_queued();
-        // Waits for the thread, with two exceptions. If a job held the last handle, this is the thread itself. And after a
+        // Waits for the thread to end, except in two cases. If a job held the last handle, this code runs on that very thread. And after a
         // failure, sled may never return from its last flush.
         if let Some(thread) = self.thread.take()
             && thread.thread().id() != std::thread::current().id()
@@ -348,7 +349,8 @@ impl Drop for Database {
     }
 }
 
-/// sled panics on unexpected conditions. Treat that like any other failure: the worker is not used afterwards.
+/// Turns a panic into an error, because sled panics on unexpected conditions. As after any other failure, the worker is not used
+/// afterwards.
 fn caught<T>(work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
@@ -438,8 +440,8 @@ impl Worker {
         }
         let spare = self.spare_bytes;
         rows.merge_layers_if_due(garbage, spare, || pulse.beat())?;
-        // Segments may have only an eighth as much garbage. That costs little, because they are rewritten one by one, the
-        // worst first.
+        // Segments may have only an eighth of the garbage that is allowed for rows. This costs little, because segments are rewritten one
+        // by one, beginning with the one that has the largest share of garbage.
         self.blocks.compact(|live| garbage.bytes_max(live) / 8 + spare, || pulse.beat())
     }
 }

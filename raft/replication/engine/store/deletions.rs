@@ -11,14 +11,15 @@ use super::BlockKey;
 /// Blocks to be deleted. Series that began together are merged together, so millions may wait for the same snapshot.
 #[derive(Default)]
 pub(super) struct Deletions {
-    /// The blocks, by the moment of their deletion. A set can be deleted when no pin from before its moment is left. No set
-    /// is empty.
+    /// The blocks, grouped by the moment at which their deletion was requested. A set can be deleted once no pin from before its moment is
+    /// left. No set is empty.
     by_moment: BTreeMap<u64, BTreeSet<BlockKey>>,
 }
 
 impl Deletions {
     pub(super) fn add(&mut self, keys: impl IntoIterator<Item = BlockKey>, pins: &Pins) {
-        // Sets that wait for the same pins are joined, so a lookup reads at most one more set than there were pins.
+        // Merges the sets that wait for the same pins. This keeps lookups fast, because there is then at most one more set than there are
+        // pins.
         for (moment, mut waiting) in std::mem::take(&mut self.by_moment) {
             self.by_moment.entry(pins.end_before(moment)).or_default().append(&mut waiting);
         }
@@ -54,8 +55,8 @@ impl Deletions {
     }
 }
 
-/// The moments at which the snapshots in use were begun. A block whose deletion was requested after the oldest of them
-/// is kept. So each snapshot keeps all its blocks without a list of them in memory.
+/// Records the moments at which the snapshots in use were begun. A block is kept if its deletion was requested after the oldest of these
+/// moments. In this way each snapshot keeps all its blocks, and needs no list of them in memory.
 #[derive(Default)]
 pub(super) struct Pins {
     state: Mutex<PinState>,
@@ -67,7 +68,7 @@ struct PinState {
     live: BTreeSet<u64>,
 }
 
-/// Keeps all blocks that are stored now, until it is dropped.
+/// While a pin exists, no block that was stored when the pin was created is deleted.
 pub(super) struct Pin {
     pins: Arc<Pins>,
     moment: u64,

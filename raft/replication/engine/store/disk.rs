@@ -26,7 +26,7 @@ const BUSY_BYTES: u64 = 16 << 20;
 /// large sync can take minutes on a busy machine. A failed disk is noticed much earlier by the log, which syncs every
 /// entry.
 const STUCK_MAX: Duration = Duration::from_secs(300);
-/// How long a new snapshot waits for the end of another one that is being cancelled.
+/// How long the transfer of a new snapshot waits for a cancelled transfer to end.
 const RECEIVE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The result of [`Store::open`].
@@ -36,7 +36,8 @@ pub enum Opened {
     /// The stored state is lost, or so old that the log no longer has the entries after it. Install a snapshot of
     /// another peer before Raft starts. It must reach at least the entry up to which the log was purged.
     NeedsSnapshot {
-        /// The store to receive and install into. If it still has a snapshot of its own, that one reaches far enough.
+        /// The store in which to receive and install the snapshot. If the store still has a snapshot of its own, that snapshot is new
+        /// enough to be installed.
         store: Store,
         /// Why the stored state can't be used, as text for the operator.
         reason: String,
@@ -137,8 +138,8 @@ impl Store {
         // A checkpoint may include entries that a majority had synced, but this peer had not. After a power failure
         // they are missing here, and the log continues after the checkpoint.
         let log_begins = if wal.next_index() < next_index { next_index } else { wal.first_index() };
-        // A snapshot that is newer than the state is accepted only if the log does not continue from the state. It is then
-        // the only data that is left.
+        // A snapshot that is newer than the state is accepted only if the log does not continue from the state. In that case the snapshot
+        // is the only usable data.
         let newest = if next_index < log_begins { u64::MAX } else { next_index };
         let snapshots = Snapshots::open(&volume, config.snapshots_dir(), log_begins..=newest, &worker.pins)?;
         let incoming_dir = config.dir.join("incoming");
@@ -291,8 +292,8 @@ impl Store {
                 snapshot::switch(worker, &handle, generation)?;
                 checkpointed.send_replace(handle.manifest().id());
                 snapshots.set_current(snapshot::adopt(worker, &handle, &snapshots)?);
-                // Deletes the blocks that are not in the snapshot now, and not slowly. This peer may have merged its blocks
-                // differently, and after a crash both sets would be loaded.
+                // Deletes all blocks that are not in the snapshot immediately, instead of slowly in the background. This peer may have
+                // merged its blocks differently, and after a crash both the old and the new blocks would be loaded.
                 worker.delete_blocks(usize::MAX);
                 worker.sync_blocks()?;
                 snapshot::remove_if_older(&*worker.volume, &incoming_dir, handle.manifest().id())?;
@@ -301,7 +302,7 @@ impl Store {
             .await
     }
 
-    /// Whether blocking work is done in place, see [`super::volume::Jobs`].
+    /// Whether blocking work runs on the calling thread; see [`super::volume::Jobs`].
     pub(crate) fn is_in_place(&self) -> bool {
         self.database.is_in_place()
     }
@@ -398,7 +399,8 @@ fn has_snapshot_with_blocks(volume: &Arc<dyn Volume>, config: &StoreConfig) -> R
     }
 }
 
-/// Moves the damaged state into one directory, and deletes older damaged ones. The snapshot and its blocks go too, unless they are kept.
+/// Moves the damaged state into one directory, and deletes the oldest such directories. The snapshot and its blocks are moved too, unless
+/// `keeps_snapshot` is true.
 fn set_aside(volume: &dyn Volume, config: &StoreConfig, keeps_snapshot: bool) -> Result<(), Error> {
     let mut numbers: Vec<u64> = volume
         .list(&config.dir)?

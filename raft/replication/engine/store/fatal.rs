@@ -29,7 +29,6 @@ impl Default for Fatal {
 }
 
 impl Fatal {
-    /// Starts in the state in which no failure has been reported.
     pub fn new() -> Fatal {
         Fatal { failure: Arc::new(watch::Sender::new(None)) }
     }

@@ -59,7 +59,7 @@ impl Layers {
         Ok(Layers { volume: Arc::clone(volume), dir })
     }
 
-    /// Begins a layer with another number than those in `listed`.
+    /// Begins a new layer, whose number differs from the numbers in `listed`.
     pub(super) fn begin(&self, listed: &[Layer]) -> Writer {
         Writer {
             layers: self.clone(),
@@ -72,8 +72,8 @@ impl Layers {
         }
     }
 
-    /// The rows of these layers, of which the oldest comes first. A wrong checksum is noticed only at the end of a layer, so nothing may
-    /// rely on the rows before the last one was read.
+    /// Returns the merged rows of the `listed` layers, which must be ordered from oldest to newest. A wrong checksum is noticed only at
+    /// the end of a layer, so the caller must not rely on any row before it has read the last one.
     pub(super) fn rows(&self, listed: &[Layer]) -> Result<Merged, Error> {
         let names = self.volume.list(&self.dir)?;
         let mut readers = Vec::with_capacity(listed.len());
@@ -97,13 +97,13 @@ impl Layers {
         Ok(Reader::new(*layer, move |buffer, at| file.read_exact_at(buffer, at)))
     }
 
-    /// The size of one layer with the rows of these. Reads them all.
+    /// Returns the size that the `listed` layers would have if they were merged into one. This reads all of them.
     pub(super) fn merged_bytes(&self, listed: &[Layer], report_progress: impl Fn()) -> Result<u64, Error> {
         let rows = self.rows(listed)?.inspect(|_| report_progress());
         rows.map(|row| row.map(|(key, value)| (HEAD_BYTES + key.len() + value.len()) as u64)).sum()
     }
 
-    /// Deletes all other files. The record with this list must be durable.
+    /// Deletes all files except the `listed` layers. The checkpoint record that contains this list must already be durable.
     pub(super) fn keep_only(&self, listed: &[Layer]) -> Result<(), Error> {
         let mut names = self.volume.list(&self.dir)?;
         names.retain(|name| !listed.iter().any(|layer| file_name(layer.number) == *name));
@@ -237,13 +237,14 @@ impl Reader {
     }
 }
 
-/// The rows of several layers. It has a reader for each, the newest first, and that reader's next change. Ends after the first error.
+/// Iterates over the merged rows of several layers. It holds a reader for each layer, the newest first, together with that reader's next
+/// change. The iteration ends after the first error.
 pub(super) struct Merged(Vec<(Option<Change>, Reader)>);
 
 impl Merged {
     fn row(&mut self) -> Result<Option<Row>, Error> {
         loop {
-            // Finds the lowest key. If several layers have it, this is the first of them, which is the newest.
+            // Finds the lowest key. If several layers have that key, the first layer wins, because it is the newest.
             let keys =
                 self.0.iter().enumerate().filter_map(|(at, (next, _))| Some((order(&next.as_ref()?.0), at)));
             let Some((_, newest)) = keys.min() else { return Ok(None) };

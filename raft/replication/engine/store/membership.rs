@@ -34,7 +34,7 @@ pub struct Applied {
 impl Applied {
     /// The index of the entry to apply next.
     pub fn next_index(&self) -> u64 {
-        // Saturating, because a manifest from another peer may contain any index, even the largest.
+        // The addition saturates, because a manifest from another peer may contain any index, even `u64::MAX`.
         self.position.map_or(0, |position| position.index.saturating_add(1))
     }
 }

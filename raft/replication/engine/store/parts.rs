@@ -92,7 +92,7 @@ pub(super) fn split<'a>(key: &'a [u8], value: &'a [u8]) -> Result<impl Iterator<
     }))
 }
 
-/// Joins parts to rows. It has the row that is not complete yet, with the numbers of its next part and of all its parts.
+/// Joins parts into whole rows. It holds the row that is not complete yet, the number of its next part, and its total number of parts.
 #[derive(Default)]
 pub(crate) struct Joiner(Option<(Row, u16, u16)>);
 

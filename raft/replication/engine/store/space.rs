@@ -14,8 +14,8 @@ use super::{Error, StoreConfig, files};
 pub enum Space {
     /// There is enough free space to accept writes.
     Ok,
-    /// There is too little: the peer must refuse proposals and hand over leadership. Acknowledged data stays safe even
-    /// when the disk is completely full.
+    /// There is too little free space, so the peer must refuse proposals and hand over leadership. Acknowledged data stays safe even when
+    /// the disk is completely full.
     Low {
         /// The free space in bytes.
         free_bytes: u64,
@@ -24,9 +24,9 @@ pub enum Space {
     },
 }
 
-/// Watches the free space of the file system that has the data directory. It reports too little while there is still
-/// room for the two steps that free space but first need some: writing a snapshot, after which the log before it is
-/// deleted, and copying the state without its garbage.
+/// Watches the free space of the file system that holds the data directory. Two steps free space but need some space first: writing a
+/// snapshot, after which the older log is deleted, and copying the state without its garbage. So low space is reported while there is
+/// still room for these steps.
 pub struct SpaceWatch {
     dir: PathBuf,
     threshold_bytes: u64,
@@ -34,13 +34,12 @@ pub struct SpaceWatch {
 }
 
 impl SpaceWatch {
-    /// The default threshold: [`Space::Low`] is reported if less than this and the reserve for a copy of the state is
-    /// free.
+    /// The default threshold. [`Space::Low`] is reported if the free space is less than this plus the reserve for a copy of the state.
     pub const THRESHOLD_BYTES: u64 = 64 << 20;
     const EVERY: Duration = Duration::from_secs(1);
 
-    /// With less free space a peer does not start: opening the stored data writes a little, and a database that runs
-    /// out of space looks like a damaged one.
+    /// A peer does not start with fewer free bytes than this. Opening the stored data writes a little, and a database that runs out of
+    /// space looks like a damaged one.
     pub const START_BYTES: u64 = FREE_BYTES_MIN;
 
     /// Watches the file system that contains `dir`. Checks it once immediately.
@@ -53,7 +52,7 @@ impl SpaceWatch {
         Ok(watch)
     }
 
-    /// The latest result, with notification of changes.
+    /// Returns a receiver that holds the latest result and is notified when it changes.
     pub fn subscribe(&self) -> watch::Receiver<Space> {
         self.space.subscribe()
     }
@@ -125,7 +124,7 @@ pub fn enough_bytes(dir: &Path) -> Result<u64, Error> {
     Ok(SpaceWatch::THRESHOLD_BYTES + SpaceWatch::THRESHOLD_BYTES / 8 + reserve_bytes(dir)? + to_convert)
 }
 
-/// How many damaged states were set aside in the data directory `dir`.
+/// Returns how many damaged copies of the state were moved aside in the data directory `dir`.
 ///
 /// # Errors
 /// [`Error::Io`].

@@ -4,12 +4,12 @@ use std::time::{Duration, Instant};
 
 /// Measures how long some work has made no progress while this process was running.
 ///
-/// The clock also runs while a virtual machine is paused or moved, and that time must not count. Work that was in progress
-/// then ends right afterwards.
+/// The clock keeps running while a virtual machine is paused or migrated. That time must not count, because work that was in progress
+/// finishes right after the machine resumes.
 pub(super) struct Watchdog {
     /// The usual time between two checks. If more time has passed, only this much counts.
     interval: Duration,
-    /// The last progress of the work, and when that was last seen.
+    /// The time of the work's last progress, and the time of the last check.
     seen: Option<(Instant, Instant)>,
     stuck: Duration,
 }
@@ -19,7 +19,7 @@ impl Watchdog {
         Watchdog { interval, seen: None, stuck: Duration::ZERO }
     }
 
-    /// `moved` is when the work last made progress, or `None` if there is no work.
+    /// Returns how long the work has been stuck. `moved` is when the work last made progress, or `None` if there is no work.
     pub(super) fn stuck_for(&mut self, moved: Option<Instant>, now: Instant) -> Duration {
         self.stuck = match std::mem::replace(&mut self.seen, moved.map(|moved| (moved, now))) {
             Some((before, checked)) if Some(before) == moved => {

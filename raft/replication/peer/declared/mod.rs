@@ -1,9 +1,9 @@
-//! Declared peers: all have the same list of addresses and the same secret, and become one control plane by themselves.
+//! Declared peers all have the same list of addresses and the same secret, and form one control plane without an operator.
 //!
-//! They use the messages of an ordinary join, with two kinds of tokens that are derived from the secret. A peer that has data
-//! proves the *member's token*, and admits listed addresses with it. A peer without data proves its *empty token*, which
-//! admits nobody. So every answer about a peer's data is authenticated, and a missing answer never counts as "no data".
-//! Nothing of the secret is stored. [`Newcomer`] decides what a peer without data does.
+//! They use the messages of an ordinary join, with two kinds of tokens that are derived from the secret. A peer that has data proves that
+//! it knows the *member's token*, and admits listed addresses with that token. A peer without data proves that it knows its *empty token*,
+//! which admits nobody. So every answer about a peer's data is authenticated, and a missing answer never counts as "no data". No part of
+//! the secret is stored. [`Newcomer`] decides what a peer without data does.
 
 mod newcomer;
 mod port;
@@ -46,7 +46,7 @@ impl Declaration {
         }
     }
 
-    /// How a running peer with this declaration answers requests to join.
+    /// Returns the handler with which a running declared peer answers requests to join.
     pub fn admission(
         self: Arc<Self>,
         consensus: Arc<RaftEngine>,
@@ -67,14 +67,15 @@ impl Declaration {
         self.addrs.first().unwrap_or(&self.own)
     }
 
-    /// The token that a peer with data proves. It does not depend on the list, so that the list can be changed on one peer
-    /// after the other.
+    /// Returns the token that a peer proves to know if it has data. The token does not depend on the list of addresses, so that the list
+    /// can be changed on one peer after the other.
     pub(super) fn member_token(&self) -> JoinToken {
         JoinToken::of(sha256(&[b"rscaler declared member", &self.secret]))
     }
 
-    /// The token that the peer at `addr` proves while it has no data. It depends on the list, because peers with different
-    /// lists could have different founders. It depends on the address, so that one process can't answer for two peers.
+    /// Returns the token that the peer at `addr` proves to know while it has no data. The token depends on the list of addresses, because
+    /// peers with different lists could have different founders. It also depends on `addr`, so that one process can't answer for two
+    /// peers.
     fn empty_token(&self, addr: &str) -> JoinToken {
         let list = self.addrs.iter().map(String::as_str).collect::<Vec<_>>().join(",");
         let place = format!("{addr} of {list}");

@@ -25,11 +25,12 @@ use rscaler_util::errors::chain;
 
 const ASK_PAUSE: Duration = Duration::from_millis(300);
 const ASK_TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause after a refusal that only a person can end. A refused join may have cost entries in the log.
+/// How long to wait after a refusal whose cause only a person can fix. The pause is long, because each refused join may add entries to the
+/// log.
 const REFUSED_PAUSE: Duration = Duration::from_secs(10);
-/// In how many rounds in a row all peers must report that they have no data. One round is not enough, because its answers
-/// are not from the same moment: a peer may join just after its answer, through a peer that loses its disk just before its
-/// own. The next round finds the peer that joined.
+/// All peers must report that they have no data in this many rounds in a row. One round is not enough, because its answers are not from
+/// the same moment. Peer A may answer, and then join through peer B, which loses its disk just before it answers. The next round finds
+/// that A has data.
 const EMPTY_ROUNDS: u32 = 2;
 
 /// How a newcomer reaches the peer ports of the others.
@@ -42,7 +43,7 @@ pub trait Network: Send + Sync {
     fn join<'a>(&'a self, addr: &'a str, token: &'a JoinToken) -> BoxFuture<'a, Result<Joined, join::Error>>;
 }
 
-/// The place of a peer in its control plane.
+/// Says how a peer becomes a member of its control plane.
 #[derive(Debug)]
 pub enum Place {
     /// There is no control plane yet, and this peer must create it.
@@ -55,7 +56,7 @@ pub enum Place {
 #[derive(Debug)]
 pub struct Newcomer {
     declaration: Arc<Declaration>,
-    /// Set while it creates or joins the control plane. During that time it must not answer that it has no data.
+    /// This is true while the peer creates or joins the control plane. During that time it must not answer that it has no data.
     is_taking_place: AtomicBool,
 }
 
@@ -91,7 +92,8 @@ impl Newcomer {
         Ok(empty.prove(binding))
     }
 
-    /// Waits until this peer has a place, however long that takes. `status` says what it waits for.
+    /// Waits without a time limit until this peer has joined the control plane, or knows that it must create it. `status` reports what it
+    /// waits for.
     pub async fn find_place(&self, network: &dyn Network, status: &watch::Sender<String>) -> Place {
         let others: Vec<&str> = self.declaration.others().collect();
         let founder = self.declaration.founder();

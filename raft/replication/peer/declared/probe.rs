@@ -35,7 +35,7 @@ impl Declaration {
         Box::pin(async move { timeout(TIMEOUT, asked).await.ok().flatten() })
     }
 
-    /// The tokens that a peer of this control plane is asked for, each with whether it may prove it.
+    /// Returns the tokens that a probe asks about. The flag says whether this peer may prove that it knows the token.
     pub(in crate::peer) fn claims(&self, own: ControlPlaneId) -> [(JoinToken, bool); 3] {
         [
             (self.member_token(), true),
@@ -53,7 +53,7 @@ impl Declaration {
     }
 }
 
-/// `None` if the answer is neither a proof nor a refusal.
+/// Returns whether the process at `addr` proves that it knows `token`. Returns `None` if the answer is neither a proof nor a refusal.
 async fn proves(addr: &str, token: JoinToken) -> Option<bool> {
     match join::challenge(addr, &token).await {
         Ok(_) => Some(true),

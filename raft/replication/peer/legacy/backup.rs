@@ -1,4 +1,4 @@
-//! Reads a backup of the first release. Its pieces are as today, in envelopes of schema 1.
+//! Reads a backup of the first release. Its pieces have the same format as today, but their envelopes have schema 1.
 
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -38,7 +38,7 @@ pub(in crate::peer) async fn receive(
     })
     .await?;
     let state = converted.store(store, &applied).await?.finish()?;
-    // Only secrets were sealed before, so only they show whether this is the right keyring.
+    // The first release encrypted only secrets, so only they can show whether this is the right keyring.
     crate::peer::restore::opens_secrets(keyring, &state, &[Kind::Secret])?;
     Ok(state)
 }

@@ -1,4 +1,4 @@
-//! The entries in the log of the first release. As in `model`, today's types are used if they read the same bytes.
+//! The entries in the log of the first release. Today's types are reused if they decode the same bytes, as in the module `model`.
 
 use std::collections::BTreeMap;
 

@@ -25,7 +25,7 @@ use crate::peer::Error;
 use rscaler_codec::FormatKind;
 use rscaler_model::{LogPosition, PeerId};
 
-/// The schema of everything in an envelope.
+/// The first release used this schema for all envelopes.
 pub(in crate::peer) const SCHEMA: u16 = 1;
 const RECORD_KEY: &[u8] = b"\0\0\0\0checkpoint";
 const CACHE_BYTES: u64 = 4 << 20;

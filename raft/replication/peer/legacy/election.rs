@@ -1,11 +1,11 @@
-//! The peers agree on whose converted state all of them continue with.
+//! Elects the peer whose converted state all peers continue with.
 //!
-//! Their own states differ: each has another end of the log, another checkpoint, and seals with other random numbers. So one
-//! peer wins, starts as usual, and the others fetch a snapshot from it, or later from any peer that runs. As in Raft, the winner
-//! has the support of a majority of the voters, whose logs are no newer than its own. So it has every committed entry.
+//! The converted states differ, because each peer's log ends elsewhere, each has another checkpoint, and each encrypts with other random
+//! numbers. So one peer wins and starts as usual. The others fetch a snapshot from it, or later from any running peer. As in Raft, the
+//! winner needs the support of a majority of the voters, whose logs are no newer than its own. So it has every committed entry.
 //!
-//! There are no terms. A peer that supports another one can never win, and a peer changes its support only when its candidate
-//! supports another one. So the supporters of a winner stay with it, and there is no second winner.
+//! There are no terms. A peer that supports another peer can never win, and a peer changes its support only when its candidate supports
+//! another peer. So the supporters of a winner never leave it, and there is no second winner.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -44,17 +44,17 @@ pub(super) const BALLOT_FILE: &str = "conversion.ballot";
 const BALLOT_SCHEMA: u16 = 1;
 const ASK_INTERVAL: Duration = Duration::from_millis(200);
 const ASK_TIMEOUT: Duration = Duration::from_secs(2);
-/// How often the log says what this peer waits for.
+/// How often a message is logged that says what this peer waits for.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(3600);
 
-/// How good a peer's data is. Only the end of the log matters for safety.
+/// Ranks the peers by the quality of their data. Only the end of the log matters for safety.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(super) struct Rank {
     pub(super) last: LogPosition,
-    /// None of its blocks is damaged.
+    /// Whether all blocks of the peer are undamaged.
     pub(super) is_whole: bool,
-    /// The later the checkpoint, the fewer entries had to be replayed.
+    /// The position of the peer's checkpoint. A later one is better, because fewer entries had to be replayed.
     pub(super) checkpoint: u64,
     pub(super) peer: PeerId,
 }
@@ -66,7 +66,7 @@ struct Ballot {
 }
 
 impl Ballot {
-    /// Whether this ballot counts for a candidate. It does not if its own log is newer than the candidate's.
+    /// Whether this ballot supports the candidate. It does not count if the voter's log is newer than the candidate's.
     fn counts_for(&self, candidate: &Rank) -> bool {
         self.supports == Some(candidate.peer) && self.rank.last <= candidate.last
     }
@@ -88,8 +88,8 @@ enum Step {
     Win,
 }
 
-/// What a peer does, given the ballots of the others that have answered. During a change of membership there are two sets of
-/// `voters`.
+/// Decides the next step of a peer from the ballots of the other peers that have answered. During a change of membership there are two
+/// sets of `voters`.
 fn next_step(own: &Ballot, others: &[Ballot], voters: &[BTreeSet<u64>]) -> Step {
     if let Some(candidate) = own.supports {
         let has_withdrawn =
@@ -110,7 +110,7 @@ fn next_step(own: &Ballot, others: &[Ballot], voters: &[BTreeSet<u64>]) -> Step 
     if own.supports.is_none() && has_majority { Step::Win } else { Step::Wait }
 }
 
-/// Describes what the election waits for, given the ballots of all peers that run, and why the others gave none.
+/// Describes what the election waits for. `ballots` are those of all running peers, and `silent` says why each other peer gave no ballot.
 fn waiting_for(ballots: &[Ballot], silent: &[String]) -> String {
     let is_silent = |peer: &PeerId| ballots.iter().all(|ballot| ballot.rank.peer != *peer);
     let need = match ballots.iter().filter_map(|ballot| ballot.supports).find(is_silent) {
@@ -123,12 +123,12 @@ fn waiting_for(ballots: &[Ballot], silent: &[String]) -> String {
     format!("{need} lost for good, use `rscaler recover`. Waiting for: {whom}")
 }
 
-/// Whose state counts.
+/// Says which peer has won the election.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Won {
-    /// That of this peer.
+    /// This peer has won, so its own state is used.
     Here,
-    /// That of another peer. The store has it now.
+    /// Another peer has won, and its state is now installed in the store.
     Elsewhere,
 }
 
@@ -142,13 +142,14 @@ pub(super) struct Election<'a> {
 }
 
 impl Election<'_> {
-    /// Takes part until this peer has won, or has installed the winner's state in `store`.
+    /// Takes part in the election until this peer has won, or has installed the winner's state in `store`.
     pub(super) async fn hold(self, store: &Store) -> Result<Won, Error> {
         let members = self.membership.peers.iter().map(|(peer, addr)| (PeerId(*peer), addr.clone()));
         let mut others: BTreeMap<PeerId, String> = self.neighbours.iter().cloned().chain(members).collect();
         others.remove(&self.identity.peer);
         let keys = others.keys().map(|peer| Ok((*peer, self.keys.fingerprint(*peer)?)));
-        // No peer counts as removed, because this log may lack its admission, and a peer that is refused as removed stops.
+        // Treats no peer as removed. This peer's log may lack the entry that admitted another peer, and that peer would stop if it were
+        // refused as removed.
         let known = known_peers::Keys::default().follow(
             keys.collect::<Result<_, Error>>()?,
             PeerId(0),
@@ -243,7 +244,8 @@ impl Election<'_> {
         }
     }
 
-    /// Installs the state of a converted peer. It must reach this peer's checkpoint, all of whose entries were committed.
+    /// Fetches and installs the state of a converted peer. That state must be at least as new as this peer's checkpoint, because all
+    /// entries in the checkpoint were committed.
     async fn fetch(&self, link: &Link, store: &Store) -> Result<(), ReceiveError> {
         let snapshot = Snapshots::new(store.clone()).fetch(link, self.rank.checkpoint).await?;
         Ok(store.install(snapshot, |_, _, _| Ok(())).await?)

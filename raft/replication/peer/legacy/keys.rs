@@ -17,7 +17,7 @@ use rscaler_codec::FormatKind;
 use rscaler_model::secrets::{Keyring, SecretBytes};
 use rscaler_model::{Fingerprint, PeerId};
 
-/// The keyring has kept its schema, although it has lost its last field.
+/// The schema of the keyring is the same as today, although today's keyring no longer has the last field.
 const KEYRING_SCHEMA: u16 = 1;
 /// The bytes that precede the 32 bytes of an Ed25519 key in PKCS #8 (RFC 8410, section 10.3).
 const ED25519_PKCS8: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
@@ -60,7 +60,7 @@ impl Keys {
         &self.keyring
     }
 
-    /// A peer's private key, PKCS #8. It is for Ed25519, of which any 32 bytes are a key.
+    /// Derives a peer's private key, in PKCS #8. It is an Ed25519 key, because any 32 bytes are a valid Ed25519 key.
     pub(super) fn of_peer(&self, peer: PeerId) -> SecretBytes {
         let authority = hmac::Key::new(hmac::HMAC_SHA256, &self.authority);
         let seed = hmac::sign(&authority, format!("rscaler key of peer {peer}").as_bytes());

@@ -57,7 +57,7 @@ pub(super) async fn convert_alone(data: &DataDir) -> Result<(), Error> {
     convert_with(data, None).await
 }
 
-/// The state of a directory of the first release, and the end of its log. The directory is not converted.
+/// Reads the state of a directory of the first release, and the end of its log, without converting the directory.
 pub(super) async fn survey(data: &DataDir, identity: &Identity) -> Result<(State, LogPosition), Error> {
     let staged = Staged::build(data, identity).await;
     let surveyed = match staged {
@@ -71,7 +71,7 @@ pub(super) async fn survey(data: &DataDir, identity: &Identity) -> Result<(State
 async fn convert_with(data: &DataDir, setup: Option<&PeerSetup>) -> Result<(), Error> {
     if let Some(identity) = identity(data)? {
         if let Err(error) = stage(data, &identity, setup).await {
-            // If this fails, too, the next attempt deletes it.
+            // If the cleanup fails too, the next attempt deletes the unfinished files.
             let _ = swap::discard(data.path());
             return Err(error);
         }
@@ -99,7 +99,7 @@ async fn stage(data: &DataDir, identity: &Identity, setup: Option<&PeerSetup>) -
         }
     };
     if won == Won::Here {
-        // Terms begin anew, as after a restore, because the votes of the first release are gone with its log.
+        // Terms start again at 0, as after a restore, because the votes of the first release are discarded with its log.
         let position = Some(LogPosition { term: 0, index: rank.last.index });
         let applied = Applied { position, membership: StoredMembership { position, membership } };
         let changes = move || Changes { drain: Box::new(move || Ok(state.drain())), applied, log_bytes: 0 };
@@ -111,7 +111,7 @@ async fn stage(data: &DataDir, identity: &Identity, setup: Option<&PeerSetup>) -
     staging.close().await
 }
 
-/// What this peer has of the first release, converted.
+/// This peer's data from the first release, converted to today's format.
 struct Staged {
     /// The state with the whole log applied. The store has only the state of the checkpoint.
     state: State,

@@ -184,7 +184,7 @@ pub(super) struct RunStep {
     pub(super) target: Target,
     pub(super) on_failure: OnFailure,
     pub(super) state: StepState,
-    /// They have consecutive ids.
+    /// The tasks of the step, which have consecutive ids.
     pub(super) tasks: Vec<TaskId>,
     pub(super) released: u32,
     pub(super) ended: u32,
@@ -242,7 +242,7 @@ pub(super) struct Tracked {
 #[derive(Deserialize)]
 pub(super) enum Phase {
     Ok,
-    /// `since` already includes the gaps without data, by which that release moved it forward.
+    /// `since` already accounts for the gaps without data, because the first release moved it forward by each gap.
     Pending {
         since: Timestamp,
     },

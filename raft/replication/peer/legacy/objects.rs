@@ -18,16 +18,16 @@ use rscaler_state::State;
 
 /// The label by which a login or a browser's session detects whether its password or token is still the same.
 const MARK_LABEL: &str = "rscaler/password";
-/// No keyring has a key of this number. It marks a credential that still has to be read from a file.
+/// This key number marks a credential that still has to be read from a file. No keyring has a key with this number.
 const FROM_FILE: u32 = 0;
 
 pub(super) struct Converter {
     keyring: Keyring,
-    /// The values that were sealed so far, here and in `passwords`. Sealing is random, so they are reused. An object that
-    /// the log puts again is then unchanged, as it was in the first release.
+    /// This map and `passwords` cache the values that were sealed so far. Sealing gives a different result each time, so the cached
+    /// results are reused. If the log stores the same object again, the object then counts as unchanged, as it did in the first release.
     credentials: BTreeMap<(String, String), Sealed>,
     passwords: BTreeMap<(Name, String), PasswordHash>,
-    /// Today's marks of tokens, by their old ones.
+    /// Maps the old mark of each token to its new mark. A session uses the mark to detect that its token has changed.
     marks: BTreeMap<String, String>,
 }
 
@@ -41,7 +41,8 @@ impl Converter {
         }
     }
 
-    /// A credential in a file stays a reference until [`Converter::seal_files`], because the log may still change the file.
+    /// Converts the specification of an object. A credential in a file stays a reference until [`Converter::seal_files`], because a later
+    /// log entry may still change the file.
     pub(super) fn spec(&mut self, name: &Name, spec: old::Spec) -> Result<Spec, secrets::Error> {
         Ok(match spec {
             old::Spec::Cluster => Spec::Cluster(Cluster::default()),
@@ -62,7 +63,7 @@ impl Converter {
                 Spec::User(Box::new(User { rights: role.into(), password }))
             }
             old::Spec::Token { role, sha256, expires } => {
-                // Today's hash is a MAC of what the first release stored, so the text is not needed.
+                // Today's hash is a MAC of the hash that the first release stored, so the plain token is not needed.
                 let (key_id, mac) = self.keyring.mac(Purpose::Token, &sha256);
                 self.marks.insert(token_mark(&sha256), token_mark(&mac));
                 Spec::Token(Box::new(Token::new(role, TokenHash { key_id, mac }, expires)))
@@ -70,7 +71,8 @@ impl Converter {
         })
     }
 
-    /// Keeps a browser's session valid that was begun with a token. That token must have been converted already.
+    /// Updates the labels of a browser session that was begun with a token, so that the session stays valid. The token must have been
+    /// converted already.
     pub(super) fn relabel(&self, labels: &mut BTreeMap<String, String>) {
         if let Some(mark) = labels.get_mut(MARK_LABEL)
             && let Some(converted) = self.marks.get(mark)
@@ -200,7 +202,7 @@ impl From<old::Trigger> for Trigger {
             enabled,
             steps,
         } = trigger;
-        // The defaults of documents, so that applying the old document again changes nothing.
+        // Uses the same defaults as documents do, so that applying the old document again changes nothing.
         let group_wait = Duration::from_secs(if per == Per::Node { 60 } else { 0 });
         let notify = Notify { group_wait, flapping: 6, ..Notify::default() };
         let steps = steps

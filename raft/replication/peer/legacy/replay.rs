@@ -32,16 +32,17 @@ use rscaler_series::SeriesKey;
 use rscaler_state::State;
 
 const JOIN_TOKEN_TTL_MAX: Duration = Duration::from_secs(3600);
-/// How long the first release answered a repeated request of a peer, and one that a client had named.
+/// How long the first release remembered a request of a peer, to recognise a repetition. `NAMED_REQUEST_TTL` is the same for a request
+/// whose id a client had chosen.
 const PASSING_REQUEST_TTL: Duration = Duration::from_secs(300);
 const NAMED_REQUEST_TTL: Duration = Duration::from_secs(24 * 3600);
 
-/// What the first release kept to judge entries, and today's state does not keep in the same way.
+/// Data that the first release needed to decide the outcome of entries, and that today's state does not keep in the same form.
 #[derive(Default)]
 pub(super) struct Ledger {
     pub(super) assignments: BTreeMap<Name, Assignment>,
     pub(super) last_assignment: u64,
-    /// Requests that are not applied again before this time.
+    /// For each recent request, the time until which a repetition of it is not applied again.
     pub(super) requests: BTreeMap<RequestId, Elapsed>,
     pub(super) join_tokens: BTreeMap<[u8; 32], JoinToken>,
 }
@@ -52,7 +53,7 @@ pub(super) struct Replay {
     ledger: Ledger,
 }
 
-/// The same capabilities with no room for tasks. The peer's next session has room again.
+/// Returns the same capabilities with `tasks_max` set to 0, so that the peer gets no tasks. The peer's next session can take tasks again.
 pub(super) fn without_room(capabilities: Capabilities) -> Capabilities {
     Capabilities { tasks_max: 0, ..capabilities }
 }
@@ -70,7 +71,7 @@ impl Replay {
         Replay { state, objects, ledger }
     }
 
-    /// The state, ready to be used.
+    /// Ends the replay, and returns the state ready to be used.
     pub(super) fn finish(mut self) -> Result<State, Error> {
         self.objects.seal_files(&mut self.state)?;
         self.state.finish_import();
@@ -226,7 +227,7 @@ impl Replay {
         Ok(self.state.import_changes(index, &actor.into(), &changes, &breaks_only_newer_rule))
     }
 
-    /// Whether each file that has a credential exists after these changes. Today's rules don't see these references.
+    /// Whether every file that holds a credential still exists after these changes. Today's validation does not check these references.
     fn keeps_files_of_credentials(&self, changes: &[Change]) -> bool {
         let changed: BTreeMap<(Kind, &Name), Option<&Spec>> = changes
             .iter()
@@ -253,8 +254,8 @@ impl Replay {
                 None => return Ok(()),
             },
         };
-        // A batch could be twice as large as today. So its series are created first, and then its samples come in parts. They
-        // count for no client, because clients had no quotas.
+        // The first release allowed batches twice as large as today's. So the series of a batch are created first, and then its samples
+        // are applied in parts. The series count for no client's quota, because clients had no quotas.
         for keys in keys.chunks(SampleBatch::ROWS_MAX) {
             self.apply_samples(index, &source, keys, &[])?;
         }
@@ -370,7 +371,7 @@ fn is_word(text: &str, length_max: usize, others: &[u8]) -> bool {
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || others.contains(&byte))
 }
 
-/// Whether the first release accepted what today's validation finds wrong with an object.
+/// Whether this validation error comes from a rule that the first release did not have.
 fn breaks_only_newer_rule(spec: &Spec, error: &FieldError) -> bool {
     match (spec, error.pointer.as_str()) {
         (Spec::Node(node), "/hostname") => is_word(&node.hostname, 255, b".-_:%[]"),

@@ -1,4 +1,4 @@
-//! Converts the rows of a checkpoint or backup. The keys of rows are as they were.
+//! Converts the rows of a checkpoint or backup. The keys of the rows do not change.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,17 +26,18 @@ use rscaler_state::{ImportedGlobals, State, plan_row};
 
 /// How many bytes of rows are stored at a time.
 const BATCH_BYTES: usize = 16 << 20;
-/// Tables whose rows have not changed: versions of files, assignments, output, alarms, and the three of samples.
+/// The prefixes of the tables whose rows need no conversion: versions of files, assignments, output, alarms, and the three tables of
+/// samples.
 const UNCHANGED: &[u8] = b"FAUBdhi";
 
-/// The rows of today, and what only the replay of the log needs.
+/// The rows in today's format, together with the data that only the replay of the log needs.
 pub(super) struct Converted {
     rows: Vec<Row>,
     objects: Converter,
     ledger: Ledger,
 }
 
-/// The rows that are still to be converted, by their tables. Their keys lack the table's byte.
+/// The rows that are still to be converted, grouped by table. The prefix byte of the table is removed from their keys.
 struct Tables(BTreeMap<u8, BTreeMap<Vec<u8>, Vec<u8>>>);
 
 impl Tables {
@@ -147,7 +148,8 @@ fn convert_objects(all: Vec<(Vec<u8>, old::Object)>, converter: &mut Converter) 
     Ok(rows)
 }
 
-/// Keys were recorded for each node. Today they are recorded once for a host, which may be several nodes.
+/// Converts the SSH host keys. The first release recorded them for each node. Today they are recorded once for each host, which several
+/// nodes may share.
 fn host_keys(all: Vec<(Vec<u8>, Vec<String>)>, objects: &[Row]) -> Result<Vec<Row>, Error> {
     let state = State::load(objects.iter().cloned(), [], 0).map_err(|error| damaged(error.to_string()))?;
     let mut hosts: BTreeMap<HostPath, (Vec<u8>, Vec<String>)> = BTreeMap::new();
@@ -223,7 +225,8 @@ fn run_step(step: old::RunStep, plans: &mut BTreeMap<PlanId, Action>) -> RunStep
     }
 }
 
-/// Adds the rows of events. What people did becomes the beginning of the audit trail, whose end is returned.
+/// Adds the rows of events. Events that record what people did become the first entries of the audit trail. Returns the last link of that
+/// trail.
 fn events(all: Vec<(Vec<u8>, old::Event)>, rows: &mut Vec<Row>) -> Link {
     let mut last = Link::default();
     for (key, old::Event { id, at, actor, kind, message }) in all {

@@ -13,7 +13,7 @@ use crate::peer::Error;
 use rscaler_util::durable;
 
 const DIRS: [&str; 6] = ["log", "state", "layers", "blocks", "snapshots", "incoming"];
-/// `tls` is not replaced as a whole, because people keep certificates of their own there.
+/// These files are replaced one by one. The directory `tls` is not replaced as a whole, because people keep their own certificates there.
 const FILES: [&str; 2] = ["keyring", "tls/peer.key"];
 /// Files that only the first release or the conversion needs.
 const OBSOLETE: [&str; 4] = ["neighbours", "tls/ca.crt", "tls/peer.crt", BALLOT_FILE];
@@ -28,7 +28,8 @@ pub(super) fn discard(dir: &Path) -> Result<(), Error> {
     remove(&staging).map_err(failed("delete", &staging))
 }
 
-/// Whether the staged files are complete, and this peer's. The identity is staged last.
+/// Whether the staged files are complete and belong to this peer. The identity is staged last, so it is enough to compare it with the
+/// directory's identity.
 fn is_due(dir: &Path) -> Result<bool, Error> {
     let staged = staging_dir(dir).join("identity");
     if !staged.is_file() {
@@ -38,7 +39,7 @@ fn is_due(dir: &Path) -> Result<bool, Error> {
     Ok(read(&staged)? == read(&dir.join("identity"))?)
 }
 
-/// Replaces the original files, if the directory has its new identity and that has not been done.
+/// Replaces the original files by the staged ones, if the directory has its new identity and the swap is not finished yet.
 pub(super) fn finish(dir: &Path) -> Result<(), Error> {
     let staging = staging_dir(dir);
     let done = dir.join("conversion.done");

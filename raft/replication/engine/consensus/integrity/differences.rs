@@ -15,15 +15,15 @@ use rscaler_model::PeerId;
 
 /// How many hashes of rows are sent at once.
 const HASHES_MAX: usize = 8192;
-/// How many rows are shown, and how many bytes of each.
+/// The report shows at most this many rows. `VALUE_BYTES_MAX` limits the bytes that are shown of each row.
 const SHOWN_MAX: usize = 200;
 const VALUE_BYTES_MAX: usize = 4096;
 
 type Hashes = BTreeMap<Vec<u8>, u128>;
 
 impl RaftEngine {
-    /// Lists the rows that differed after entry `index` from those of the leader. If the leader no longer has them,
-    /// another peer is asked.
+    /// Lists the rows that differed between this peer and the leader after entry `index` was applied. If the leader no longer has the data
+    /// for that entry, another peer is asked.
     pub async fn differences(&self, index: u64, deadline: Instant) -> String {
         let Some(ours) = self.own_hashes(index) else {
             return format!("this peer no longer has the hashes of its rows after entry {index}\n");
@@ -132,7 +132,7 @@ fn truncated(mut value: Vec<u8>) -> Vec<u8> {
     value
 }
 
-/// The text for a row on one of the two peers. `value` is what that peer returned for the key.
+/// Describes a row as one of the two peers has it. `value` is what that peer returned for the key.
 fn describe_row(hashes: &Hashes, key: &[u8], value: Option<&Option<Vec<u8>>>) -> String {
     match (hashes.contains_key(key), value) {
         (false, _) => "no such row".to_string(),

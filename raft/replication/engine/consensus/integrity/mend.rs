@@ -17,11 +17,12 @@ use rscaler_series::BlockId;
 /// The shortest time between two complete reads of a segment. Without this limit, a segment whose blocks no other peer has
 /// would be read again and again.
 const CHECK_EVERY: Duration = Duration::from_secs(600);
-/// How often, and how many times, Raft is asked for a snapshot. It ignores the request while a checkpoint is written.
+/// Raft is asked for a snapshot repeatedly, with this pause in between, because it ignores the request while a checkpoint is being
+/// written. `ASKED_MAX` limits the number of requests.
 const ASK_EVERY: Duration = Duration::from_secs(1);
 const ASKED_MAX: u32 = 60;
 
-/// Why a damaged block could not be replaced. If several peers were asked, it is the reason of the last one.
+/// Why a damaged block could not be replaced. If several peers were asked, this is the error from the last peer.
 #[derive(Debug, thiserror::Error)]
 enum RepairError {
     #[error("there are no other peers")]
@@ -34,8 +35,8 @@ enum RepairError {
     Store(store::Error),
 }
 
-/// Replaces each damaged block that is found, and the others in its segment, since damage seldom ends at a block. Runs until it
-/// is dropped.
+/// Replaces each damaged block that is found. Also checks and replaces the other blocks in the same segment, because damage is seldom
+/// limited to one block. Runs until it is dropped.
 pub(crate) async fn run(consensus: Arc<RaftEngine>) {
     let blocks = consensus.snapshots.blocks();
     let mut checked: BTreeMap<Option<u32>, Instant> = BTreeMap::new();
@@ -43,8 +44,8 @@ pub(crate) async fn run(consensus: Arc<RaftEngine>) {
         let found = blocks.damaged().await;
         let mut damaged = BTreeSet::from([found]);
         checked.retain(|_, at| at.elapsed() < CHECK_EVERY);
-        // A peer that is alone checks all segments at once. Only it can make backups, and otherwise each damaged segment
-        // would make one more backup fail.
+        // If no other peer has data, all segments are checked at once. Only this peer can make backups then, and otherwise each damaged
+        // segment would make one more backup fail.
         let is_alone = consensus.is_alone();
         let segment = if is_alone { None } else { blocks.segment_of(&found) };
         if (is_alone || segment.is_some()) && !checked.contains_key(&segment) {
@@ -74,8 +75,8 @@ pub(crate) async fn run(consensus: Arc<RaftEngine>) {
     }
 }
 
-/// Asks one peer after the other. Peers seal and merge blocks at different times, so some of them may not have this
-/// block.
+/// Asks the other peers for a copy of the block, one after the other. Peers seal and merge blocks at different times, so some of them may
+/// not have this block.
 async fn repair(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, RepairError> {
     let mut others = consensus.member_ids();
     others.remove(&consensus.local);
@@ -98,15 +99,16 @@ async fn repair(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, RepairE
     Err(reason)
 }
 
-/// Deletes a damaged block of which no copy exists. If it stayed, every backup and every query that reads it would fail, and
-/// no peer could join, until its retention ends.
+/// Deletes a damaged block of which no copy exists. If the block stayed, then until its retention ends every backup would fail, every
+/// query that reads it would fail, and no peer could join.
 async fn give_up(consensus: &RaftEngine, key: BlockKey) {
     let Ok(id) = BlockId::from_key(&key.0) else { return };
     // A block that was merged or has expired is deleted anyway, and no samples are lost with it.
     if !consensus.replica.read(|state| state.series().is_in_use(&id)) {
         return;
     }
-    // Deletes it from the storage first, because once the state has forgotten a block, another one with its id may be made.
+    // Deletes the block from the storage before it is removed from the state, because a new block with the same id may be made as soon as
+    // the state no longer lists it.
     if matches!(consensus.snapshots.blocks().give_up(key).await, Ok(true)) {
         consensus.replica.with_state_mut(|state| state.series_mut().forget(&id));
         error!(block = %id, "a block of samples is damaged, and no other peer has it: its samples are lost");

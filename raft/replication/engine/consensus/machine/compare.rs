@@ -1,9 +1,8 @@
 //! Checks that this peer's state is the same as the leader's.
 //!
-//! At regular entries, the changes since the last time are passed to a separate thread, which updates a digest of the
-//! state. The leader proposes its digest. Each peer compares it with its own digest of the same entry, whichever of the
-//! two is available first. Until the next digest, a peer also keeps a hash of each row, so that two peers with
-//! different states can find the rows that differ.
+//! After a fixed number of entries, the changes to the state are passed to a separate thread, which updates a digest of the state. The
+//! leader proposes its digest. Each peer compares it with its own digest of the same entry as soon as it has both. Until the next digest,
+//! a peer also keeps a hash of each row, so that two peers with different states can find the rows that differ.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -31,7 +30,7 @@ pub struct Digest {
 
 /// Computes digests and compares them.
 pub(crate) struct Comparer {
-    /// The queue of the thread. `None` if digests are computed in place.
+    /// The queue of the thread that computes digests. It is `None` if digests are computed on the calling thread.
     jobs: Option<SyncSender<Job>>,
     comparison: Arc<Comparison>,
 }
@@ -61,13 +60,13 @@ struct KnownDigests {
 pub(crate) type ReadUndigested = Box<dyn FnOnce() -> Option<Undigested> + Send>;
 
 enum Job {
-    /// Begins again with a state that was loaded.
+    /// Discards all earlier digests, and starts again from a state that was just loaded.
     Begin(ReadUndigested),
     Digest(u64, ReadUndigested),
 }
 
 impl Comparer {
-    /// Begins with a state that was loaded. If `in_place`, no thread is used.
+    /// Starts to compute digests from a state that was just loaded. If `in_place` is true, they are computed on the calling thread.
     pub(crate) fn start(state: Option<ReadUndigested>, in_place: bool) -> Result<Comparer, Error> {
         let comparison = Arc::new(Comparison {
             rows: Mutex::default(),
@@ -93,7 +92,7 @@ impl Comparer {
         &self.comparison
     }
 
-    /// Begins again with another state.
+    /// Discards all earlier digests, and starts again from `state`.
     pub(crate) fn begin(&self, state: Option<ReadUndigested>) {
         self.push(state.map(Job::Begin));
     }
@@ -112,7 +111,8 @@ impl Comparer {
         }
     }
 
-    /// Compares the leader's digest with ours, now or when ours is available. After a start, that may never happen.
+    /// Compares the leader's digest with this peer's digest of the same entry, as soon as that one is available. After a restart, this
+    /// peer may never compute a digest of that entry.
     pub(crate) fn verify(&self, theirs: Digest) {
         self.comparison.note(theirs, |known| &mut known.theirs);
     }
@@ -168,7 +168,8 @@ impl Comparison {
         self.newest.subscribe()
     }
 
-    /// Set once a difference is found: the entry after which this peer's state differed from the leader's.
+    /// Reports the index of the entry after which this peer's state differed from the leader's. The value is `None` until a difference is
+    /// found.
     pub fn differs(&self) -> watch::Receiver<Option<u64>> {
         self.differs.subscribe()
     }

@@ -39,10 +39,10 @@ use rscaler_state::{LoadError, State, View};
 /// How many entries, and how many bytes of them, are applied under one lock.
 const BATCH_ENTRIES_MAX: usize = 512;
 const BATCH_BYTES_MAX: usize = 1 << 20;
-/// The bytes that each entry counts in addition to its content.
+/// The size of each entry is counted as its content plus this many bytes.
 const ENTRY_BYTES: usize = 64;
 const COUNT_BYTES_MAX: usize = 1 << 20;
-/// Larger batches are applied outside the thread that handles heartbeats.
+/// A batch with more entries than this is applied outside the thread that handles heartbeats.
 const QUICK_ENTRIES_MAX: usize = 64;
 const QUICK_BYTES_MAX: usize = 64 << 10;
 
@@ -54,7 +54,7 @@ pub struct Applier {
     core: Arc<Core>,
 }
 
-/// Shared by applying, checkpoints and snapshots.
+/// The data that is shared by the code that applies entries, writes checkpoints and creates snapshots.
 pub(super) struct Core {
     pub(super) store: Store,
     pub(super) replica: Arc<SharedState>,
@@ -64,13 +64,15 @@ pub(super) struct Core {
     progress: Mutex<Progress>,
     /// Allows one checkpoint, snapshot or installation at a time.
     gate: Arc<tokio::sync::Mutex<()>>,
-    /// Locked while blocks are made, or a snapshot is installed. Blocks of the old state could replace those of the snapshot.
+    /// This lock is held while blocks are made and while a snapshot is installed. Without it, blocks of the old state could replace the
+    /// blocks of the snapshot.
     pub(super) sealing: Arc<tokio::sync::Mutex<()>>,
     /// Wakes the upkeep loop, because something may be due.
     pub(super) wake: Notify,
     /// Signals that changes were taken for a checkpoint.
     taken: Notify,
-    /// Whether [`super::upkeep::Upkeep`] is running. While Raft starts, it applies entries of the log before that.
+    /// Whether [`super::upkeep::Upkeep`] is running. While Raft starts, it already applies entries of the log although the upkeep does not
+    /// run yet.
     pub(super) is_upkeep_running: AtomicBool,
     comparer: Comparer,
 }
@@ -91,9 +93,9 @@ pub struct SnapshotBuilder {
 
 struct Decoded {
     position: LogPosition,
-    /// Its size without compression, which is used as a measure of the work of applying it.
+    /// The uncompressed size of the entry. It is used to estimate the work of applying the entry.
     bytes: usize,
-    /// The bytes that it counts towards the next checkpoint and snapshot: its stored size, but at least half of its
+    /// How many bytes the entry counts towards the next checkpoint and snapshot. This is its stored size, but at least half of its
     /// uncompressed size.
     counted: usize,
     content: Content,
@@ -107,8 +109,8 @@ enum Content {
 }
 
 impl Content {
-    /// Whether applying it is quick if it is small. This is not so for a tick or a sample, which may send or fire thousands
-    /// of alerts.
+    /// Whether the entry is quick to apply, provided that it is small. A tick or a sample is not, because it may send or fire thousands of
+    /// alerts.
     fn is_light(&self) -> bool {
         match self {
             Content::Blank | Content::Membership(_) => true,
@@ -269,7 +271,7 @@ fn decode(entry: convert::Entry, responder: Option<ApplyResponder<TypeConfig>>) 
 #[derive(Default)]
 struct Run {
     proposals: Vec<(u64, Proposal)>,
-    /// In the order of the log. The flag says whether the entry is a proposal.
+    /// The waiting callers, in the order of the log. The flag says whether the entry is a proposal.
     waiting: Vec<(Option<ApplyResponder<TypeConfig>>, bool)>,
 }
 
@@ -379,9 +381,8 @@ impl Core {
         Changes { drain, applied: progress.applied.clone(), log_bytes }
     }
 
-    /// Waits while there are too many applied changes for one checkpoint. These changes are in memory, and are written
-    /// all at once. If the storage is slower than the log, entries wait in the log, where they are already safe on
-    /// disk.
+    /// Waits while too many applied changes are not in a checkpoint yet. These changes are kept in memory, and a checkpoint writes them
+    /// all at once. If the storage is slower than the log, new entries wait in the log, where they are already safe on disk.
     async fn wait_for_storage(&self) -> io::Result<()> {
         while self.config.must_wait_for_storage(&self.progress().since_checkpoint) {
             if !self.is_upkeep_running.load(Ordering::Acquire) {
@@ -399,7 +400,7 @@ impl Core {
         Ok(())
     }
 
-    /// The amounts applied since the last checkpoint, and since the last snapshot.
+    /// Returns how much was applied since the last checkpoint, and how much since the last snapshot.
     pub(super) fn since(&self) -> (Since, Since) {
         let progress = self.progress();
         (progress.since_checkpoint, progress.since_snapshot)
@@ -484,8 +485,8 @@ impl RaftStateMachine<TypeConfig> for Applier {
     async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<SnapshotBuilder> {
         let gate = match Arc::clone(&self.core.gate).try_lock_owned() {
             Ok(gate) => gate,
-            // A checkpoint is being written. Entries have to wait for this call, so wait only if openraft insists on a
-            // snapshot.
+            // A checkpoint is being written. No entries are applied until this call returns, so it waits for the checkpoint only if
+            // openraft forces a snapshot.
             Err(_) if force => Arc::clone(&self.core.gate).lock_owned().await,
             Err(_) => return None,
         };

@@ -20,7 +20,7 @@ use crate::engine::network::message::Ping;
 use rscaler_model::PeerId;
 
 const QUEUE_FRAMES_MAX: usize = 1024;
-/// In units of [`BYTES_UNIT`].
+/// The queued requests may have at most this size together, in units of [`BYTES_UNIT`].
 const QUEUE_UNITS_MAX: u32 = 32 << 10;
 const BYTES_UNIT: usize = 1 << 10;
 const FRAMES_PER_FLUSH_MAX: usize = 64;
@@ -28,8 +28,8 @@ const STALL_MAX: Duration = Duration::from_secs(10);
 const IDLE_MAX: Duration = Duration::from_secs(24 * 3600);
 
 impl Lane {
-    /// How long a peer may send nothing while it owes answers. After that the connection is closed. A ping is sent
-    /// after half of this time.
+    /// How long a peer may send nothing while requests wait for its answers. After that the connection is closed. A ping is sent after
+    /// half of this time.
     fn silence_max(self) -> Duration {
         match self {
             Lane::Control | Lane::Log => Duration::from_secs(1),
@@ -51,8 +51,8 @@ pub(super) struct Connection {
 
 struct PendingCalls {
     answers: HashMap<u64, oneshot::Sender<Answer>>,
-    /// Since when the peer has sent nothing although it owes an answer. Stays set if the caller stops waiting for that
-    /// answer.
+    /// The time since which the peer has sent nothing although a request is unanswered. It stays set even if the caller stops waiting for
+    /// the answer.
     owed_since: Option<Instant>,
     /// Set when the connection has ended. Later requests fail at once with this reason.
     ended: Option<Arc<str>>,
@@ -177,7 +177,7 @@ impl Connection {
         }
     }
 
-    /// Returns when the peer owes answers and has sent nothing for too long, not even the answer to a ping.
+    /// Returns when requests are unanswered and the peer has sent nothing for too long, not even the answer to a ping.
     async fn watch(&self, lane: Lane) -> Arc<str> {
         let silence_max = lane.silence_max();
         loop {
@@ -193,7 +193,7 @@ impl Connection {
         }
     }
 
-    /// Sends a ping, to which any answer will do. Skipped if the queue is full.
+    /// Sends a ping. Any answer shows that the peer is alive. Does nothing if the queue is full.
     fn ping(&self) {
         let (Ok(room), Ok(body)) = (Arc::clone(&self.room).try_acquire_owned(), message::encode(1, &Ping {}))
         else {

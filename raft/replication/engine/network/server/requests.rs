@@ -17,7 +17,7 @@ use crate::engine::network::message::{Failure, FailureCode, Join, Joined, Reques
 use rscaler_model::PeerId;
 
 const REQUESTS_MAX: usize = 512;
-/// The size of all requests in progress on one connection, in units of [`BYTES_UNIT`].
+/// The requests in progress on one connection may have at most this size together, in units of [`BYTES_UNIT`].
 const REQUEST_UNITS_MAX: usize = 64 << 10;
 const BYTES_UNIT: usize = 1 << 10;
 const ANSWERS_QUEUED_MAX: usize = 1024;
@@ -124,7 +124,7 @@ pub async fn serve(
     serve_peer(stream, from, may_ask, refused, limits, service).await.map_err(|error| error.to_string())
 }
 
-/// Like [`serve`], with the reason as a [`ConnectionError`].
+/// Works like [`serve`], but returns the reason as a [`ConnectionError`].
 pub(super) async fn serve_peer(
     stream: impl AsyncRead + AsyncWrite,
     from: PeerId,

@@ -44,8 +44,8 @@ fn refused(why: CertificateError) -> rustls::Error {
     rustls::Error::InvalidCertificate(why)
 }
 
-/// For the server: accepts any certificate in the form of a peer's. The server checks the key when the peer greets, so
-/// that it can send a reason if it refuses.
+/// The server's verifier. It accepts any certificate that has the form of a peer's certificate. The server checks the key later, when the
+/// peer sends its greeting, so that it can give a reason if it refuses.
 #[derive(Debug)]
 pub(super) struct AnyPeerCertificate;
 
@@ -69,7 +69,7 @@ impl ClientCertVerifier for AnyPeerCertificate {
     only_tls13_signatures!();
 }
 
-/// For the client: accepts only the peer that it wants to connect to, by its recorded key.
+/// The client's verifier. It accepts only the peer that the client wants to connect to, which it recognises by its recorded key.
 #[derive(Debug)]
 pub(super) struct Dialled {
     pub(super) known: Arc<KnownPeers>,
@@ -98,7 +98,7 @@ impl ServerCertVerifier for Dialled {
     only_tls13_signatures!();
 }
 
-/// For a client that wants to join: accepts any certificate. The client then asks for a proof that the server knows the
+/// The verifier of a client that wants to join. It accepts any certificate. The client then asks for a proof that the server knows the
 /// join token.
 #[derive(Debug)]
 pub(super) struct AnyCertificate;

@@ -9,7 +9,7 @@ use super::slots::Slots;
 use crate::engine::store::volume::File;
 use crate::engine::store::{BlockInfo, BlockKey, Error};
 
-/// The number of the segment of blocks that are not written yet.
+/// This segment number marks blocks that are not written to a segment yet.
 pub(super) const UNWRITTEN: u32 = 0;
 /// How many descriptions are read under one lock.
 const INFOS_AT_ONCE: usize = 512;

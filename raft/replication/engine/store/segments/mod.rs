@@ -35,17 +35,17 @@ const SEGMENT_BYTES: u32 = if cfg!(test) { 256 << 10 } else { 32 << 20 };
 const FRAME_BYTES: usize = if cfg!(test) { 64 << 10 } else { 1 << 20 };
 const LIST: &str = "list";
 
-/// The writing side. Only the storage thread uses it.
+/// Writes the segments. Only the storage thread uses this type.
 pub(super) struct Segments {
     volume: Arc<dyn Volume>,
     dir: PathBuf,
     catalog: Arc<Catalog>,
     segments: BTreeMap<u32, Segment>,
-    /// For each first byte of keys, the segment that gets such blocks.
+    /// Maps the first byte of a block's key (its resolution and tier) to the segment to which such blocks are appended.
     growing: BTreeMap<u8, u32>,
     last_number: u32,
     unwritten_bytes: usize,
-    /// How many times blocks were stored. If the rows have a higher count, blocks are missing.
+    /// How many times blocks were stored. If the checkpoint records a higher count, blocks are missing.
     pub(super) puts: u64,
     /// The content of the file `list`.
     durable: List,
@@ -54,10 +54,10 @@ pub(super) struct Segments {
 struct Segment {
     file: Arc<dyn File>,
     length: u32,
-    /// The sizes of its blocks that are still stored, and of the others.
+    /// The total size of the segment's blocks that are still stored. `dead_bytes` is that of its deleted blocks.
     live_bytes: u64,
     dead_bytes: u64,
-    /// The offsets of deleted blocks that no frame names yet.
+    /// The offsets of deleted blocks whose deletion is not recorded in a frame yet.
     deleted: Vec<u32>,
     is_synced: bool,
 }
@@ -115,8 +115,8 @@ impl Segments {
         }
         // Merges the slots of all segments at once, because inserting them one by one would rewrite a page for each.
         all.catalog.0.write().slots = Slots::merge(slots);
-        // Deletes the unlisted segments, but only if the list has recorded a put. Otherwise the list may be lost, and they
-        // may be all that is left of the blocks. The caller finds that out, and sets them aside.
+        // Deletes the segments that are not in the list, but only if the list records that blocks were stored. Otherwise the list itself
+        // may be lost, and these segments may be the only copy of the blocks. The caller detects that case, and moves them aside.
         for name in unlisted.iter().filter(|name| name.ends_with(".segment") && list.puts > 0) {
             volume.remove_file(&all.dir.join(name))?;
         }
@@ -278,8 +278,8 @@ impl Segments {
         Ok(())
     }
 
-    /// Moves the blocks out of the segments with the largest share of garbage, until there is no more garbage than
-    /// `garbage_max` allows for the size of all blocks, or no room for that. It syncs after each segment.
+    /// Moves the live blocks out of the segments with the largest share of garbage, and syncs after each segment. Stops when the garbage
+    /// is within the limit that `garbage_max` returns for the size of all blocks, or when there is not enough disk space.
     pub(super) fn compact(
         &mut self,
         garbage_max: impl Fn(u64) -> u64,

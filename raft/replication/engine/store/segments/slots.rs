@@ -1,5 +1,5 @@
-//! The descriptions and places of all blocks, sorted by key. A peer has tens of millions, so they are kept in pages, each
-//! as its differences to the one before. That takes about 28 bytes for each.
+//! The descriptions and locations of all blocks, sorted by key. A peer has tens of millions of blocks. To save memory, their slots are
+//! kept in pages, and each slot is stored as its differences from the previous one. A slot then takes about 28 bytes.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -10,14 +10,14 @@ use rscaler_series::encoding::deltas;
 use super::format;
 use crate::engine::store::{BlockInfo, BlockKey};
 
-/// A longer page is split. A lookup reads half a page on average.
+/// A page with more bytes than this is split, because a lookup reads half a page on average.
 const PAGE_BYTES_MAX: usize = 1024;
-/// A shorter page is added to the one before it.
+/// A page with fewer bytes than this is merged into the previous page.
 const PAGE_BYTES_MIN: usize = PAGE_BYTES_MAX / 4;
-/// Sorted slots fill a page until it has this length. That leaves room for later ones, and a usual page stays within the
-/// allocator's size of 896 bytes.
+/// When pages are built from sorted slots, each page is filled to this length. That leaves room for later slots, and a typical page stays
+/// within the allocator's size class of 896 bytes.
 const PAGE_BYTES_FILLED: usize = 860;
-/// What the tree and the allocator need for a page, on average.
+/// The average memory that the tree and the allocator need for a page, in addition to its content.
 const PAGE_OVERHEAD_BYTES: usize = 112;
 const LOWEST: BlockKey = BlockKey([0; BlockKey::BYTES]);
 
@@ -29,7 +29,7 @@ pub(super) struct Slot {
     pub(super) offset: u32,
 }
 
-/// The numbers of a slot. The first two are ordered like its key.
+/// A slot without its checksums, as integers. The first two integers sort in the same order as the block's key.
 type Numbers = [i64; 8];
 
 fn order(key: &BlockKey) -> [i64; 2] {
@@ -37,7 +37,7 @@ fn order(key: &BlockKey) -> [i64; 2] {
     [i64::from_be_bytes([0, 0, 0, a, b, c, d, e]), i64::from_be_bytes([0, 0, f, g, h, i, j, k])]
 }
 
-/// Appends slots to a page whose last one has the numbers `before`. Returns the numbers of its new last one.
+/// Appends slots to a page. `before` holds the numbers of the page's last slot. Returns the numbers of the new last slot.
 fn put(page: &mut Vec<u8>, mut before: Numbers, slots: impl IntoIterator<Item = Slot>) -> Numbers {
     for Slot { info, segment, offset } in slots {
         let [owner, start] = order(&info.key);
@@ -50,7 +50,7 @@ fn put(page: &mut Vec<u8>, mut before: Numbers, slots: impl IntoIterator<Item = 
     before
 }
 
-/// The rest of a page.
+/// Reads the slots of a page one after the other.
 #[derive(Clone, Copy)]
 struct Cursor<'a> {
     rest: &'a [u8],
@@ -62,7 +62,7 @@ impl<'a> Cursor<'a> {
         Cursor { rest: page, before: Numbers::default() }
     }
 
-    /// Begins at the first slot whose key is not lower.
+    /// Returns a cursor at the first slot whose key is not lower than `key`.
     fn at(page: &'a [u8], key: &BlockKey) -> Cursor<'a> {
         let mut cursor = Cursor::new(page);
         let wanted = order(key);
@@ -73,7 +73,7 @@ impl<'a> Cursor<'a> {
         cursor
     }
 
-    /// Passes a slot, and returns its checksums.
+    /// Moves past the next slot, and returns its checksums.
     #[inline]
     fn step(&mut self) -> Option<[u8; 8]> {
         deltas::take(&mut self.rest, &mut self.before)?;
@@ -101,7 +101,7 @@ pub(super) struct Slots {
 }
 
 impl Slots {
-    /// Takes slots in the order of their keys. Of several with one key, the last one counts.
+    /// Builds the pages from slots that are sorted by key. If several slots have the same key, the last one is kept.
     pub(super) fn of_sorted(sorted: impl IntoIterator<Item = Slot>) -> Slots {
         let mut all = Slots::default();
         let mut lowest = LOWEST;
@@ -150,7 +150,7 @@ impl Slots {
         Cursor::at(self.page_of(key).1, key).take().filter(|slot| slot.info.key == *key)
     }
 
-    /// The slots after a key, or all.
+    /// Iterates over the slots after `key`, or over all slots if `key` is `None`.
     pub(super) fn after(&self, key: Option<BlockKey>) -> impl Iterator<Item = Slot> + '_ {
         let from = key.map_or(Bound::Unbounded, |key| Bound::Included(self.page_of(&key).0));
         let slots =

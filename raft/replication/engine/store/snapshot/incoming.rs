@@ -48,7 +48,7 @@ struct Inner {
     manifest: Arc<Manifest>,
     offsets: Vec<(u64, Section)>,
     have: Vec<bool>,
-    /// The section, and the place in it, of the first listed block that may be missing.
+    /// The position of the first listed block that may be missing: the index of its section, and its index in that section.
     next_block: (usize, usize),
     /// Blocks that were requested and have not arrived.
     asked: HashMap<BlockKey, BlockInfo>,
@@ -83,7 +83,7 @@ impl Received {
     pub(super) fn blocks(&self) -> &Blocks {
         &self.blocks
     }
-    /// Stops keeping the blocks that were stored when the transfer began.
+    /// Releases the pin that has protected the stored blocks from deletion since the transfer began.
     pub(super) fn unpin(&self) {
         self.pin.lock().take();
     }
@@ -202,7 +202,7 @@ impl Inner {
         database: Arc<Database>,
         only: OwnedMutexGuard<()>,
     ) -> Result<Inner, Error> {
-        // This must happen before blocks are looked up, so that none of them is deleted.
+        // The pin must be taken before blocks are looked up, so that no block is deleted after it was found.
         let pin = database.pins().pin();
         let encoded = manifest.encode()?;
         let path = dir.join("rows.part");
@@ -328,7 +328,7 @@ impl Inner {
         if buffered.is_empty() {
             return Ok(());
         }
-        // They are synced at the end, or with the next checkpoint. After a crash, lost blocks are requested again.
+        // The blocks are synced at the end of the transfer, or with the next checkpoint. After a crash, lost blocks are requested again.
         self.database.run_blocking(move |worker| blocks::put(worker, &buffered))
     }
 

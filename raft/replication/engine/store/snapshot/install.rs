@@ -61,8 +61,8 @@ fn put_if_lacking(worker: &mut Worker, handle: &SnapshotHandle, info: &BlockInfo
     }
     let bytes = handle.read_block(&info.key)?.ok_or_else(|| missing_block(&info.key))?;
     if crc32fast::hash(&bytes) != info.crc {
-        // Another block has replaced the listed one: that of another peer, from an interrupted transfer, or one that this
-        // peer merged during the transfer. The stored block is kept, with its own description.
+        // The stored block differs from the one that the snapshot lists. It either came from another peer in an interrupted transfer, or
+        // this peer merged it during the transfer. The stored block is kept, with its own description.
         tracing::warn!(block = ?info.key, "a block of the snapshot was replaced: some of its samples may be missing");
         worker.deletions.cancel(&info.key);
         return Ok(());

@@ -158,7 +158,7 @@ pub(crate) fn read_infos(section: &[u8]) -> Result<Vec<BlockInfo>, Error> {
         return Err(Error::corrupt("a snapshot's section", "its list of blocks does not decode"));
     }
     let infos: Vec<_> = whole.iter().map(BlockInfo::decode).collect();
-    // Code that uses the list walks through it in parallel with the stored blocks, so both need the same order.
+    // Refuses an unsorted list. Other code walks through this list and the stored blocks side by side, so both need the same order.
     if !infos.is_sorted_by(|a: &BlockInfo, b| a.key < b.key) {
         return Err(Error::corrupt("a snapshot's section", "its list of blocks is not in order"));
     }

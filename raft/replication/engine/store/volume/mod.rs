@@ -66,9 +66,9 @@ pub enum Mode {
 /// Where slow work on a volume runs.
 #[derive(Clone)]
 pub enum Jobs {
-    /// On threads of their own.
+    /// The work runs on separate threads.
     Threads,
-    /// In place, after the delay that this function returns. For volumes with simulated time.
+    /// The work runs on the calling thread, after the delay that this function returns. Volumes with simulated time use this.
     Here(Arc<dyn Fn() -> Duration + Send + Sync>),
 }
 

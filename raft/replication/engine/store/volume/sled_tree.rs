@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 use super::{Batch, Bytes, Database, Entries, Tree};
 use crate::engine::store::Error;
 
-/// How many changes of the journal are made at once.
+/// The changes in the journal are applied in groups of this many.
 const GROUP: usize = 1024;
-/// The largest value of the journal. sled would put a page of larger ones into a file of its own.
+/// A value in the journal has at most this many bytes, because sled would put a page of larger values into a separate file.
 const PART_BYTES: usize = 6 << 10;
 /// This key is among the rows while a journal is being applied. If it is absent, the rows are consistent, and any journal
 /// can be discarded.
@@ -26,7 +26,7 @@ const UNFINISHED: &[u8] = b"\0\0\0\0unfinished";
 pub(super) struct SledTree {
     database: Box<dyn Database>,
     rows: sled::Tree,
-    /// Keyed by `group u32 | part u32`. The parts of a group together are a list of [`Change`].
+    /// The journal's keys are `group u32 | part u32`. The parts of a group together encode a list of [`Change`].
     journal: sled::Tree,
 }
 
@@ -80,7 +80,7 @@ impl SledTree {
         self.database.sync()
     }
 
-    /// Makes the changes in the journal.
+    /// Applies the changes that are in the journal.
     fn redo(&self) -> Result<(), Error> {
         for group in 0u32.. {
             let mut bytes = Vec::new();
@@ -153,8 +153,8 @@ fn write(tree: &sled::Tree, batch: Batch) -> Result<(), Error> {
         }
     }
     tree.apply_batch(changes).map_err(|error| sled_error("writing the state", error))?;
-    // Frees the copies of pages that sled has made, which it does by itself only while it is used further. Each call frees
-    // some hundred.
+    // Frees the copies of pages that sled has made. sled frees them by itself only during later operations. Each call frees a few hundred
+    // copies.
     for _ in 0..count / 32 + 4 {
         crossbeam_epoch::pin().flush();
     }

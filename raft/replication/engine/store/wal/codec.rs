@@ -1,6 +1,6 @@
-//! Encodes the records of the log. The crate `raft_log` takes a record that ends early for an incomplete last write,
-//! and cuts it off. So a flipped bit must never make a record seem to end early. For that reason each part with a fixed
-//! size has a checksum, and so has the length of an entry.
+//! Encodes the records of the log. If a record ends early, the crate `raft_log` assumes that the last write was incomplete, and cuts the
+//! record off. So a flipped bit must never make a record seem to end early. For that reason each part with a fixed size has a checksum,
+//! and so has the length of an entry.
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use rscaler_model::LogPosition;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct LogId(pub(crate) LogPosition);
 
-/// A vote in the format of the log. Votes have the same order as in Raft: within one term, a leader that a majority has
-/// elected counts more than the candidate that this peer voted for.
+/// A vote in the format of the log. Votes are ordered as in Raft: within one term, the vote for a leader that a majority has elected is
+/// higher than the vote for a candidate.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Vote {
     /// The election term in which the vote was cast.

@@ -154,8 +154,8 @@ pub(super) struct Flushed {
 }
 
 impl Flushed {
-    /// Creates a callback for a single caller that waits immediately. Used while the log is opened, before there is a
-    /// [`FlushScheduler`].
+    /// Creates a callback for a single caller, which waits for the result right away. This is used while the log is being opened, before
+    /// there is a [`FlushScheduler`].
     pub(super) fn begin() -> (Flushed, Receiver<io::Result<()>>) {
         let (done, over) = sync_channel(1);
         (Flushed { waiting: Vec::new(), bytes: 0, scheduler: None, done: Some(done) }, over)
@@ -212,7 +212,7 @@ pub(super) fn spawn(shared: Arc<Shared>) -> Result<std::thread::JoinHandle<()>, 
 /// Starts syncs for writes that arrived during another sync, until the log is closed and no write waits, or a sync
 /// fails.
 fn run(shared: &Shared) {
-    // Every entry has to wait for this thread before it is committed.
+    // Raises the priority, because entries have to wait for this thread before they are committed.
     raise_priority();
     while let Some(flushed) = shared.scheduler.next() {
         let begun = shared.log.write().raft_log.flush(true, Some(flushed));

@@ -39,7 +39,7 @@ pub type Completion = Box<dyn FnOnce(io::Result<()>) + Send>;
 /// The format of the log. It is stored in the log itself.
 const FORMAT: u64 = 1;
 
-/// What to do about a log that is damaged or missing.
+/// This advice is shown to the operator if the log is damaged or missing.
 const REMEDY: &str = "This peer may have lost votes or entries that it acknowledged. If most other voters are sound, remove it \
 from the control plane, and let it join again as a new peer with an empty data directory. If not, `rscaler recover` continues \
 with what is left";
@@ -53,7 +53,7 @@ pub struct WalConfig {
     pub chunk_bytes_max: usize,
     /// The size of the entries kept in memory, in bytes. The entries of the open file are kept in addition.
     pub cache_bytes_max: usize,
-    /// A sync that takes longer counts as a failed disk.
+    /// If a sync takes longer than this, the disk counts as failed.
     pub flush_patience: Duration,
 }
 
@@ -74,7 +74,7 @@ impl WalConfig {
 pub enum Expected {
     /// This peer has no identity yet. If there is a log with a vote or entries, it belongs to another peer.
     Nothing,
-    /// This peer has an identity. Without its log, it may have lost a vote that it gave or entries that it
+    /// This peer has an identity, so its log must exist. Without the log, it may have lost a vote that it gave or entries that it
     /// acknowledged.
     Log,
 }
@@ -302,13 +302,13 @@ impl Wal {
         self.shared.scheduler.unflushed_bytes()
     }
 
-    /// How long its syncs take.
+    /// Returns a handle that reports how long the log's syncs take.
     pub fn sync_times(&self) -> SyncTimes {
         SyncTimes(Arc::clone(&self.shared.scheduler))
     }
 
-    /// Returns the index up to which the log should be purged, if the files that only have entries below `before` take
-    /// more than `bytes_max`. Only whole files are deleted.
+    /// Returns the index up to which the log should be purged so that the old files take at most `bytes_max`. A file is old if all its
+    /// entries are below `before`. Returns `None` if they already fit. Only whole files are deleted.
     pub fn surplus(&self, before: u64, bytes_max: u64) -> Option<u64> {
         let files = self.shared.log.read().raft_log.stat().closed_chunks;
         let ends = files.iter().rev().filter_map(|file| Some((file.log_state.last()?.0.index, file.size)));
@@ -401,7 +401,8 @@ fn open_raft_log(config: &WalConfig) -> Result<RaftLog<Types>, Error> {
     let mut settings = raft_log::Config::new(dir);
     settings.wal.chunk_max_size = Some(config.chunk_bytes_max);
     settings.wal.read_buffer_size = Some(1 << 20);
-    // Our flusher forms the batches, so waiting here would only delay each write.
+    // Turns off the batching delay of `raft_log`. The flusher of this module already forms batches, so the delay would only slow down each
+    // write.
     settings.wal.flush_batch_wait = Some(Duration::ZERO);
     settings.wal.truncate_incomplete_record = Some(true);
     settings.log_cache_capacity = Some(config.cache_bytes_max);

@@ -15,7 +15,7 @@ use rscaler_model::LogPosition;
 
 /// Disks write whole sectors, so the part of a write that has not reached the disk begins at a multiple of this.
 const SECTOR_BYTES: usize = 512;
-/// A whole record ends with a CRC-32, so it does not end with this many zeros.
+/// A complete record ends with a CRC-32, so it is not expected to end with this many zero bytes.
 const ZEROS_MIN: usize = 4;
 
 fn chunks(dir: &Path) -> Result<Vec<PathBuf>, Error> {
@@ -115,8 +115,8 @@ impl Remains {
         }
     }
 
-    /// The range of the log. It never claims to reach back to the first entry, because a store would then delete its
-    /// snapshot.
+    /// Returns the range of the damaged log. It always reports the log as purged, even if the log begins with the first entry, because a
+    /// store would otherwise delete its snapshot.
     pub(crate) fn state(&self) -> WalState {
         let purged = Some(self.purged.unwrap_or_default());
         WalState { vote: Some(self.vote), last: self.last().max(purged), committed: self.committed, purged }

@@ -2,8 +2,8 @@ use std::collections::VecDeque;
 
 const ENTRIES_MAX: usize = 50_000;
 
-/// Tracks which of the newest entries `raft_log` certainly has in memory. Its cache is twice as large as this and drops
-/// the oldest entries first, so the entries in here can be read without the disk.
+/// Tracks which of the newest entries `raft_log` certainly has in memory. The cache of `raft_log` is twice as large as this tail, and
+/// drops the oldest entries first. So the entries in the tail can be read without the disk.
 pub(super) struct Tail {
     sizes: VecDeque<usize>,
     next: u64,
