@@ -1,4 +1,4 @@
-//! Which steps callers may start, if they are operators of only some nodes.
+//! Decides which steps a caller may start if the caller is an operator of only some hosts.
 
 use rscaler_command::{StartRun, What};
 use rscaler_model::{
@@ -79,7 +79,7 @@ impl Caller {
         Ok(())
     }
 
-    /// Refuses to run the steps of a trigger by hand where the caller may not operate.
+    /// Refuses to run a trigger's steps by hand on hosts or clusters that the caller may not operate.
     pub fn may_execute(&self, state: &State, trigger: &Name) -> Result<(), Problem> {
         let Some(trigger) = state.trigger(trigger).filter(|trigger| trigger.has_steps()) else {
             return Ok(());
@@ -88,7 +88,8 @@ impl Caller {
         self.need_at(OPERATE, &places, " for all hosts that the steps of this trigger act on")
     }
 
-    /// Refuses to run a schedule by hand if its steps get secrets of others. It may be disabled, so they might never get them otherwise.
+    /// Refuses to run a schedule by hand if its steps get secrets that the caller has no right to. The schedule may be disabled, so its
+    /// hosts might otherwise never get these secrets.
     pub fn may_run_schedule(&self, state: &State, name: &Name) -> Result<(), Problem> {
         let schedule = state.spec(Kind::Schedule, name).and_then(|spec| spec.get::<Schedule>());
         let Some(schedule) = schedule else { return Ok(()) };
@@ -118,7 +119,7 @@ impl Caller {
         )
     }
 
-    /// Checks the secrets and profiles of steps.
+    /// Checks that the caller may use the secrets and profiles of these steps.
     pub(super) fn may_use_steps(&self, state: &State, role: Right, steps: &[Step]) -> Result<(), Problem> {
         for step in steps {
             state.action_of_step(step).map_or(Ok(()), |action| self.may_use(state, role, action))?;

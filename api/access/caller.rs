@@ -1,4 +1,4 @@
-//! Who a token stands for, and which rights it has now.
+//! Finds out who a token belongs to, and which rights it has now.
 //!
 //! A token from a login can never do more than its user can at present, and it stops working when the user's password changes.
 
@@ -13,11 +13,11 @@ use rscaler_types::Problem;
 
 /// Labels with this prefix are set by the API. Documents may not set them.
 pub const OWN_LABELS: &str = "rscaler/";
-/// On the token of a login: the name of the user, or `oidc/PROVIDER/NAME`.
+/// The token of a login has this label. Its value is the name of the user, or `oidc/PROVIDER/NAME`.
 pub const LOGIN_LABEL: &str = "rscaler/login";
-/// On the token of a browser session that was started with a token: the name of that token.
+/// If a browser session was started with a token, this label of the session's token names the original token.
 pub const SESSION_LABEL: &str = "rscaler/session";
-/// On the token of a browser session that was started from a login: the token of that login, as `NAME/MARK`
+/// If a browser session was started from a login, this label of the session's token names the login's token, as `NAME/MARK`
 /// ([`token_mark`]).
 pub const BEGUN_LABEL: &str = "rscaler/begun-with";
 /// The mark of the user's password ([`password_mark`]), of the identity provider ([`provider_mark`]) or of the session's base
@@ -29,11 +29,11 @@ pub const PASSWORD_LABEL: &str = "rscaler/password";
 pub struct Caller {
     /// The identity under which events record the caller.
     pub actor: Actor,
-    /// Its own grants and those of its groups.
+    /// The caller's own grants and those of the caller's groups.
     pub grants: Arc<[Grant]>,
     /// The name of the token that was sent.
     pub token: Name,
-    /// When its token expires.
+    /// When the caller's token expires.
     pub expires: Option<Timestamp>,
     /// Whether the token comes from a login.
     pub login: bool,
@@ -41,7 +41,7 @@ pub struct Caller {
     pub hash: TokenHash,
 }
 
-/// The caller with the rights that its token has by now.
+/// Returns the same caller with the rights that its token has now.
 ///
 /// # Errors
 /// 401 if the token no longer works.
@@ -90,7 +90,8 @@ pub(super) fn rights_of_group<'a>(state: &'a State, name: &Name) -> Option<&'a R
     Some(&state.spec(Kind::Group, name)?.get::<Group>()?.rights)
 }
 
-/// Changes with every change of an identity provider. Its logins then end, because their groups may no longer be right.
+/// Returns a fingerprint that changes whenever the identity provider is changed. The provider's logins then end, because their groups may
+/// no longer be right.
 pub fn provider_mark(provider: &Object) -> String {
     format!("{}.{}", provider.meta.uid, provider.meta.version)
 }
@@ -102,12 +103,12 @@ fn unchanged_token<'a>(state: &'a State, name: &str, mark: &str) -> Option<(Name
     (token_mark(token) == mark).then_some((name, token))
 }
 
-/// Changes when the user's password changes, and reveals nothing about the password.
+/// Returns a fingerprint that changes when the user's password changes. It reveals nothing about the password.
 pub fn password_mark(user: &User) -> String {
     hex::encode(user.password.mark)
 }
 
-/// Differs between tokens that had the same name, and reveals nothing about the token.
+/// Returns a fingerprint that distinguishes tokens which had the same name. It reveals nothing about the token.
 pub fn token_mark(token: &Token) -> String {
     hex::encode(&sha256(&[hex::encode(token.hash.mac).as_bytes()])[..8])
 }
@@ -119,7 +120,7 @@ pub fn is_login(object: &Object) -> bool {
 
 #[cfg(any(test, feature = "testing"))]
 impl Caller {
-    /// A caller whose token exists in no state.
+    /// Creates a caller for tests. Its token is not stored in any state.
     pub fn for_tests(actor: Actor, role: rscaler_model::Role, token: Name) -> Caller {
         Caller {
             actor,

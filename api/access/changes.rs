@@ -1,4 +1,4 @@
-//! Which objects callers may change, if they are not admins of the whole control plane.
+//! Decides which objects a caller may change if the caller is not an admin of the whole control plane.
 
 use std::sync::Arc;
 
@@ -31,7 +31,8 @@ fn right(kind: Kind) -> Right {
     }
 }
 
-/// Whether a target can choose this host in any cluster. Unlike a fixed name, one with variables need not exist yet.
+/// Whether a step's target could choose this host in a run for any cluster. A host name that is built from variables may name a host that
+/// does not exist yet, which a fixed name can't.
 fn can_attract(
     state: &State,
     job: &Job,
@@ -68,7 +69,7 @@ impl Caller {
         state.object(kind, name).map_or(Ok(()), |object| self.may_own(state, name, object))
     }
 
-    /// Checks a change, and makes it depend on the version that was checked.
+    /// Checks that the caller may make a change. The change then applies only to the version of the object that was checked.
     pub fn may_change(&self, state: &State, change: &mut Change) -> Result<(), Problem> {
         let (kind, name, after, expect) = match change {
             Change::Put { name, spec, labels, expect, .. } => {
@@ -188,7 +189,8 @@ impl Caller {
         Err(self.lacks(ADMINISTER, place))
     }
 
-    /// A cluster's target groups, and the instance ids of its hosts, decide what rscaler changes with an EC2 profile's credentials.
+    /// Requires the right to use a cluster's EC2 profiles for a change of its target groups, its `follow`, or the instance id of one of
+    /// its hosts. These fields decide what rscaler changes with the credentials of the profiles.
     fn may_change_targets(
         &self,
         state: &State,
@@ -233,7 +235,8 @@ impl Caller {
         state.action(action).map_or(Ok(()), |action| self.may_use(state, ADMINISTER, action))
     }
 
-    /// A label of a cluster that a target reads decides where a step runs. So a change of it needs the right to edit that job.
+    /// If a job's target reads a cluster label, changing that label requires the right to edit the job, because the label decides where
+    /// the job's step runs.
     fn may_redirect(
         &self,
         state: &State,
@@ -282,7 +285,8 @@ impl Caller {
                     || template.zip(job).is_some_and(|(template, job)| {
                         !can_attract(state, job, &given, template, node, after)
                     });
-                // With variables, any new value of a label may be the one that a run asks for.
+                // If the target has variables, treat each changed label value as a new match, because a run may ask for exactly that
+                // value.
                 let keys = template.into_iter().flat_map(|template| &template.labels.0).map(|(key, _)| key);
                 let has_fitted = before.is_some_and(|before| {
                     fits(before) && keys.clone().all(|key| before.labels.get(key) == after.labels.get(key))
@@ -323,7 +327,8 @@ fn instance_in(host: &Object) -> Option<(&Name, &String)> {
     Some((&host.spec.get::<Node>()?.cluster, host.meta.labels.get(FollowedTag::INSTANCE)?))
 }
 
-/// Whether each entry in the `services` of a cluster that has this secret was there before, or is ignored.
+/// Returns `true` unless the change adds an entry that uses this secret to the cluster's `services`. Entries that are marked as ignored do
+/// not count.
 fn has_no_new_service_with(secret: &Name, before: Option<&Spec>, after: &Spec) -> bool {
     let (Some(Spec::Cluster(before)), Spec::Cluster(after)) = (before, after) else { return false };
     let mut entries = after.services.iter().filter(|entry| {

@@ -1,4 +1,5 @@
-//! Rights for the samples of former nodes. They depend on where a node was, never on who has its name now.
+//! Decides who may access the samples of former hosts. The rights depend on the cluster and labels that the host had, never on the host
+//! that has its name now.
 
 use rscaler_model::{FormerNode, Kind, Place, Right};
 use rscaler_state::State;

@@ -48,30 +48,31 @@ fn not_found(about: &ResourceRef) -> Problem {
 pub enum Access {
     /// Anybody, without a token.
     Public,
-    /// Callers that have this right in the place that `On` names.
+    /// The caller must have this right in the place that `On` names.
     Needs(Right, On),
 }
 
 /// Where a right must hold.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum On {
-    /// In the whole control plane.
+    /// The right must hold in the whole control plane.
     Everything,
-    /// Somewhere. The handler checks the rest, and leaves out what the caller may not see.
+    /// The right must hold in at least one place. The handler checks the rest, and leaves out what the caller may not see.
     Anywhere,
     /// The right must hold in at least one place, and not only for jobs. This is for objects that all clusters share.
     Shared,
-    /// Somewhere, and the caller must see the object of this kind that the path names first.
+    /// The right must hold in at least one place, and the caller must see the object of this kind that the first path parameter names.
     Seen(Kind),
-    /// For the object of this kind that the path names first.
+    /// The right must hold for the object of this kind that the first path parameter names.
     Object(Kind),
-    /// For the job that the path names, at least in one cluster. The handler checks the start with [`jobs::may_choose`].
+    /// The right must hold for the job that the path names, at least in one cluster. The handler checks the start with
+    /// [`jobs::may_choose`].
     JobInSomeCluster,
-    /// For the cluster that the path names, or for a job there. The handler leaves out what belongs to other jobs.
+    /// The right must hold for the cluster that the path names, or for a job there. The handler leaves out what belongs to other jobs.
     ClusterOrItsJobs,
-    /// For the run that the path names.
+    /// The right must hold for the run that the path names.
     Run,
-    /// For the task that the path names.
+    /// The right must hold for the task that the path names.
     Task,
 }
 
@@ -82,10 +83,10 @@ impl Access {
     pub const OPERATOR: Access = Access::Needs(OPERATE, On::Everything);
     /// Admins of the whole control plane.
     pub const ADMIN: Access = Access::Needs(ADMINISTER, On::Everything);
-    /// Those who may open terminals everywhere.
+    /// Callers who may open terminals on all hosts.
     pub const TERMINALS: Access = Access::Needs(Right::Terminals, On::Everything);
 
-    /// The same right, in another place.
+    /// Requires the same right, but in the place `on`.
     pub const fn on(self, on: On) -> Access {
         match self {
             Access::Public => Access::Public,
@@ -93,19 +94,19 @@ impl Access {
         }
     }
 
-    /// The same right, for the object that the path names.
+    /// Requires the same right, but for the object that the path names.
     pub const fn of(self, kind: Kind) -> Access {
         self.on(On::Object(kind))
     }
 
-    /// The same right, in any place.
+    /// Requires the same right, but in at least one place.
     pub const fn somewhere(self) -> Access {
         self.on(On::Anywhere)
     }
 }
 
 impl On {
-    /// Its name in the OpenAPI description.
+    /// Returns the name of this place in the OpenAPI description.
     pub fn as_str(self) -> &'static str {
         match self {
             On::Everything => "everywhere",
@@ -126,7 +127,7 @@ pub struct Permit {
     pub caller: Caller,
     /// The right that the route needs.
     pub right: Right,
-    /// Where it must hold.
+    /// Where the right must hold.
     pub on: On,
     /// The first parameter of the path.
     pub parameter: String,
@@ -144,7 +145,7 @@ impl Permit {
             On::Everything | On::Anywhere => return caller.need(*right),
             On::Shared => return caller.need_to_see_shared(),
             On::Seen(kind) => {
-                // The handler refuses what is not a name.
+                // Let an invalid name pass here, because the handler refuses it.
                 let Ok(name) = Name::new(parameter) else { return Ok(()) };
                 return caller.need_to_see(state, &ResourceRef::Object(kind, name));
             }
@@ -166,7 +167,7 @@ impl Permit {
         caller.need_for(state, *right, &about)
     }
 
-    /// Like [`Permit::check`], with the rights that the token has by now.
+    /// Like [`Permit::check`], but uses the token's current rights instead of those that it had when the request arrived.
     pub fn check_again(&self, state: &State) -> Result<(), Problem> {
         Permit { caller: caller::refreshed(state, &self.caller)?, ..self.clone() }.check(state)
     }
@@ -178,7 +179,7 @@ impl Caller {
         self.has_at(right, &Place::default())
     }
 
-    /// Whether it has the right in at least one place.
+    /// Whether the caller has the right in at least one place.
     pub fn has_somewhere(&self, right: Right) -> bool {
         self.grants.iter().any(|grant| grant.gives(right))
     }
@@ -187,7 +188,7 @@ impl Caller {
         self.grants.iter().any(|grant| grant.gives(right) && grant.covers(place))
     }
 
-    /// A resource that belongs to no cluster needs the right for the whole control plane.
+    /// Whether the caller has the right in each of `places`. If there are none, the right must hold for the whole control plane.
     fn has_in_every(&self, right: Right, places: &[Place<'_>]) -> bool {
         self.has(right) || !places.is_empty() && places.iter().all(|place| self.has_at(right, place))
     }
@@ -208,7 +209,7 @@ impl Caller {
         if self.has(right) { Ok(()) } else { Err(self.lacks(right, " for the whole control plane")) }
     }
 
-    /// Refuses unless it has the right in all places of `about`.
+    /// Returns an error unless the caller has the right in all places of the resource `about`.
     pub fn need_for(&self, state: &State, right: Right, about: &ResourceRef) -> Result<(), Problem> {
         if self.has(right) {
             return Ok(());
@@ -221,12 +222,12 @@ impl Caller {
         }
     }
 
-    /// Whether it has the right in all places of `about`.
+    /// Whether the caller has the right in all places of the resource `about`.
     pub fn has_for(&self, state: &State, right: Right, about: &ResourceRef) -> bool {
         self.has(right) || places::of(state, about).is_some_and(|places| self.has_in_every(right, &places))
     }
 
-    /// Whether the caller may read it. A cluster is shown to those who may see one of its nodes.
+    /// Whether the caller may read the resource. A caller who may see one host of a cluster may also see the cluster.
     pub fn sees(&self, state: &State, about: &ResourceRef) -> bool {
         match about {
             _ if self.has_for(state, VIEW, about) => true,
@@ -262,17 +263,17 @@ impl Caller {
         }
     }
 
-    /// Refuses unless it [`sees`](Caller::sees) it.
+    /// Returns an error unless the caller [`sees`](Caller::sees) the resource.
     pub fn need_to_see(&self, state: &State, about: &ResourceRef) -> Result<(), Problem> {
         if self.sees(state, about) { Ok(()) } else { self.need_for(state, VIEW, about) }
     }
 
-    /// Whether it may read a node.
+    /// Whether the caller may read a host.
     pub fn sees_node(&self, state: &State, node: &Name) -> bool {
         self.has(VIEW) || self.sees(state, &ResourceRef::Object(Kind::Node, node.clone()))
     }
 
-    /// Whether it has the right for an alert of a trigger: for its node or cluster, or else for the whole trigger.
+    /// Whether the caller has the right for an alert's host or cluster, or else for the alert's whole trigger.
     pub fn has_for_alert(&self, state: &State, right: Right, trigger: &Name, alert: &Alert) -> bool {
         let has_for =
             |kind, name: &Name| self.has_for(state, right, &ResourceRef::Object(kind, name.clone()));
@@ -323,7 +324,7 @@ impl Caller {
         has_same_scope && self.has_in_every(VIEW, &places::of_object(state, name, version))
     }
 
-    /// The refusal. `place` is empty, or says for what the right is needed.
+    /// Builds the error that says that the caller lacks `right`. `place` is empty, or says for what the right is needed.
     pub fn lacks(&self, right: Right, place: &str) -> Problem {
         let place = if self.grants.iter().any(Grant::is_limited) { place } else { "" };
         let needed = match right {
@@ -345,7 +346,7 @@ fn existed_at(state: &State, kind: Kind, name: &Name, at: Timestamp) -> bool {
     state.object(kind, name).is_some_and(|object| object.meta.created <= at)
 }
 
-/// The cluster of a firing or a recovery that is about no single host.
+/// Returns the cluster of a firing or recovery event that is not about a single host.
 fn cluster_of_alert(event: &Event) -> Option<ResourceRef> {
     let fact = event.fact.as_ref()?;
     if fact.host.is_some()

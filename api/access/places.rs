@@ -8,7 +8,7 @@ use rscaler_model::{
 use rscaler_state::State;
 use rscaler_types::ResourceRef;
 
-/// The label that gives a secret or a profile to a cluster.
+/// This label names the cluster to which a secret or a profile belongs.
 const CLUSTER_LABEL: &str = "cluster";
 /// A time after the creation of every host. Pass it to look at the hosts as they are now.
 pub(crate) const PRESENT: Timestamp = Timestamp(i64::MAX);
@@ -54,7 +54,7 @@ pub(crate) fn of_cluster<'a>(state: &'a State, name: &'a str) -> Place<'a> {
     }
 }
 
-/// `None` if there is no such node, or if the name belonged to another one at that time.
+/// Returns the place of a host. It is `None` if there is no such host, or if the name belonged to another host at the time `at`.
 fn of_node<'a>(state: &'a State, name: &'a Name, at: Timestamp) -> Option<Place<'a>> {
     let object = state.object(Kind::Node, name).filter(|object| object.meta.created <= at)?;
     of_object(state, name, object).pop()
@@ -189,7 +189,7 @@ pub(crate) fn in_job_of<'a>(state: &'a State, run: RunId, places: Vec<Place<'a>>
     places.into_iter().map(|place| place.of_job(&job.name)).collect()
 }
 
-/// What the targets of steps refer to.
+/// The cluster, host and time for which the targets of steps are resolved.
 pub(crate) struct Site<'a> {
     state: &'a State,
     cluster: Option<&'a Name>,
@@ -214,7 +214,7 @@ impl<'a> Site<'a> {
             Target::Node | Target::FiringNode | Target::Nowhere => {
                 vec![self.node.and_then(node).unwrap_or_else(cluster)]
             }
-            // The machine is yet to be made, or was removed.
+            // A missing host needs no right here, because its machine is yet to be created or was already removed.
             Target::Named(name) if changes_nodes => node(name).into_iter().collect(),
             Target::Named(name) => vec![node(name).unwrap_or_default()],
             Target::These(names) => names.iter().map(|name| node(name).unwrap_or_else(cluster)).collect(),

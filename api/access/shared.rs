@@ -11,7 +11,7 @@ use crate::caller::Caller;
 use crate::{VIEW, places};
 
 impl Caller {
-    /// Whether it may read all that the clusters share.
+    /// Whether the caller may read all objects that the clusters share.
     pub(crate) fn sees_shared(&self) -> bool {
         self.grants.iter().any(|grant| grant.jobs.is_empty())
     }
@@ -20,7 +20,8 @@ impl Caller {
         if self.sees_shared() { Ok(()) } else { Err(self.lacks(VIEW, " for more than jobs")) }
     }
 
-    /// Returns a function that tells whether it [`sees`](Caller::sees) an object of a kind. For lists, this is faster.
+    /// Returns a function that tells whether the caller [`sees`](Caller::sees) an object of a kind. For a list, this is faster than
+    /// checking each object separately.
     pub fn name_filter<'a>(&'a self, state: &'a State, kind: Kind) -> impl Fn(&Name) -> bool + 'a {
         let used = (is_shared(kind) && !self.sees_shared()).then(|| self.used_by_jobs(state));
         move |name| match &used {
@@ -29,7 +30,7 @@ impl Caller {
         }
     }
 
-    /// The shared objects that the jobs of its grants refer to, directly or through other shared objects.
+    /// Returns the shared objects that the jobs in the caller's grants refer to, directly or through other shared objects.
     pub(crate) fn used_by_jobs(&self, state: &State) -> BTreeSet<(Kind, Name)> {
         let jobs = self.grants.iter().flat_map(|grant| &grant.jobs);
         let jobs = jobs.filter(|job| self.sees(state, &ResourceRef::Object(Kind::Job, (*job).clone())));

@@ -1,4 +1,4 @@
-//! The rights of the person or program that has started a run, while it runs.
+//! Checks the current rights of the person or program that started a run, while the run is in progress.
 
 use rscaler_model::{Actor, Grant, Kind, Name, Origin, Place, Right, Role, RunId, User};
 use rscaler_state::State;

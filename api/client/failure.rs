@@ -53,7 +53,7 @@ fn tls_error<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a rustls::Erro
     tls_error(error.downcast_ref::<std::io::Error>()?.get_ref()?)
 }
 
-/// Explains a TLS error if the certificate or the port is to blame. `None` if it is the network.
+/// Explains a TLS error that a wrong certificate or port has caused. Returns `None` for a network failure.
 fn of_tls(error: &rustls::Error) -> Option<String> {
     match error {
         rustls::Error::InvalidCertificate(error) => Some(of_certificate(error)),
@@ -72,7 +72,7 @@ pub(super) const UNTRUSTED: &str =
 
 fn of_certificate(error: &CertificateError) -> String {
     match error {
-        // If another authority has the same name as ours, its signature does not fit.
+        // `BadSignature` also means an untrusted issuer: it occurs if another authority has the same name as the trusted one.
         CertificateError::UnknownIssuer | CertificateError::BadSignature => UNTRUSTED.to_string(),
         // The error for a self-signed certificate that may also sign others.
         CertificateError::Other(other) if other.to_string().contains("CaUsedAsEndEntity") => {
@@ -100,7 +100,7 @@ fn listed(names: &[&str]) -> String {
     if names.is_empty() { "no name".to_string() } else { names.join(", ") }
 }
 
-/// The name in `DnsName("a.example")`.
+/// Extracts the name from a text such as `DnsName("a.example")`.
 fn bare(name: &str) -> &str {
     let inner = name.split_once('(').and_then(|(_, rest)| rest.strip_suffix(')')).unwrap_or(name);
     inner.trim_matches('"')

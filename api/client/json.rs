@@ -33,7 +33,8 @@ pub fn path(segments: &[&str], query: &[(&str, &str)]) -> String {
 }
 
 impl Client {
-    /// Sends a request to a [`path`], and returns the answer; null if it has no body. With a `version`, the object must still have it.
+    /// Sends a request to a [`path`], and returns the answer, which is null if it has no body. With a `version`, the request succeeds only
+    /// if the object still has that version.
     #[deprecated(note = "use the typed calls of `Client`")]
     pub async fn exchange(
         &self,

@@ -61,7 +61,7 @@ use rscaler_types::List;
 use rscaler_types::Problem;
 use rscaler_types::{APPLIED, READABLE};
 
-/// The most items of a list that are read.
+/// The client reads at most this many items of a list.
 pub const ITEMS_MAX: usize = 100_000;
 
 const CONNECT_MAX: Duration = Duration::from_secs(3);
@@ -69,7 +69,7 @@ const CONNECT_MAX: Duration = Duration::from_secs(3);
 const ANSWER_MAX: Duration = Duration::from_secs(45);
 /// How long a streamed answer may take to begin. A backup begins after a snapshot was made.
 const BEGIN_MAX: Duration = Duration::from_secs(130);
-/// The most items that are requested at once.
+/// The client requests at most this many items in one page.
 const PAGE_MAX: usize = 500;
 /// The minimum number of attempts through a proxy, even after the retry time is over. A proxy may choose another peer for each request.
 const PROXY_TRIES_MIN: usize = 3;
@@ -107,7 +107,7 @@ pub enum Error {
         /// The cause.
         why: String,
     },
-    /// The answer is not one of this API.
+    /// The answer does not have the form that this API uses.
     #[error("{endpoint} does not answer like an rscaler peer: {why}")]
     Unexpected {
         /// The URL of the peer.
@@ -285,7 +285,7 @@ pub(crate) struct Call {
     body: Option<Bytes>,
     /// Whether the answer is streamed, so that its duration is unknown.
     streams: bool,
-    /// Whether it may be sent again although a peer may have carried it out.
+    /// Whether the request may be sent again, even if a peer may already have carried it out.
     is_repeatable: bool,
 }
 
@@ -423,7 +423,7 @@ enum AttemptResult {
 }
 
 impl Client {
-    /// Options of a new client.
+    /// Returns a builder for a new client.
     pub fn builder() -> Builder {
         Builder::default()
     }
@@ -591,7 +591,7 @@ impl Client {
                 let warnings = warnings(&response);
                 match read_bytes(response).await {
                     Ok(body) => return Ok(FullResponse { endpoint, status, warnings, body }),
-                    // Every peer would give the same answer.
+                    // Don't try another peer, because its answer would be just as large.
                     Err(BodyError::TooLarge) => {
                         let why = format!("its answer has more than {} MiB", ANSWER_BYTES_MAX >> 20);
                         return Err(Error::Unexpected { endpoint, why });

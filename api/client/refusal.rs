@@ -9,7 +9,8 @@ use rscaler_types::{APPLIED, Problem};
 use super::body::read_bytes;
 use super::{Call, Error};
 
-/// How the `type` of a peer's problem begins. Some proxies also answer with `application/problem+json`.
+/// The `type` of a peer's problem begins with this prefix. It distinguishes peers from proxies that also answer with
+/// `application/problem+json`.
 const PEER_PROBLEM: &str = "urn:rscaler:problem:";
 const LOGIN_PATH: &str = "/api/v1/login";
 const BASIC_AUTH_ADVICE: &str = "basic authentication and rscaler's token both need the header `Authorization`, \
@@ -67,7 +68,7 @@ pub(super) async fn read(endpoint: &str, call: &Call, response: Response) -> Ref
     }
 }
 
-/// The URL of an endpoint for messages, which often end up in the logs of CI.
+/// Returns the URL with its password hidden, because error messages often end up in CI logs.
 pub(super) fn without_password(endpoint: &str) -> String {
     match Url::parse(endpoint) {
         Ok(mut url) if url.password().is_some() => {

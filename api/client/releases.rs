@@ -10,7 +10,7 @@ pub async fn list(client: &Client, cluster: &Name) -> Result<Vec<ReleaseEntry>, 
     client.read_list(Call::get(path(cluster, "")), ITEMS_MAX).await
 }
 
-/// What a rollback would do.
+/// Returns what a rollback would do, without starting it.
 pub async fn plan_rollback(
     client: &Client,
     cluster: &Name,
@@ -28,7 +28,7 @@ pub async fn roll_back(
     client.fetch(Call::post(path(cluster, "/rollback")).json(request)?).await
 }
 
-/// What a promotion to `cluster` would do.
+/// Returns what a promotion to `cluster` would do, without starting it.
 pub async fn plan_promotion(
     client: &Client,
     cluster: &Name,

@@ -12,11 +12,12 @@ pub enum Trust {
     System,
     /// Certificates that one of these authorities signed, and these certificates themselves. One or more, in PEM.
     Authority(Vec<u8>),
-    /// The same, but every certificate must be for the host that is connected to, also one that is listed itself.
+    /// Trusts these certificates and those that they signed. Unlike with `Authority`, even a listed certificate must be valid for the host
+    /// that the client connects to.
     Named(Vec<u8>),
     /// Only the certificate with this SHA-256 fingerprint, whatever its names and dates are.
     Fingerprint([u8; 32]),
-    /// Every certificate. Anybody on the way to the peer can read and change everything.
+    /// Trusts every certificate. Anybody on the network path to the peer can then read and change all traffic.
     Insecure,
 }
 

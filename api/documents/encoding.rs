@@ -9,7 +9,7 @@ use super::Error;
 /// # Errors
 /// The bytes are in another encoding, which can't be detected.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Error> {
-    // Without a mark, UTF-16 shows in the zero byte of its first character, as the specification of YAML says.
+    // Without a byte order mark, detect UTF-16 by the zero byte in the first character, as the YAML specification says.
     let text = match bytes {
         [0xef, 0xbb, 0xbf, rest @ ..] => Cow::Borrowed(utf8(rest)?),
         [0xff, 0xfe, rest @ ..] => Cow::Owned(utf16(rest, u16::from_le_bytes)?),

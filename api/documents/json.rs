@@ -6,7 +6,7 @@ use serde::de::IgnoredAny;
 use super::Error;
 use super::tree::{Event, Position, Style, Token};
 
-/// The events of a JSON text, in its order.
+/// Iterates over the parser events of a JSON text, in the order in which they appear.
 pub struct Events<'t> {
     text: &'t str,
     /// The offset of the next byte.
@@ -17,7 +17,7 @@ pub struct Events<'t> {
 }
 
 impl<'t> Events<'t> {
-    /// Fails unless the text is any number of JSON values in a row.
+    /// Returns an error unless the text consists of zero or more valid JSON values.
     pub fn new(text: &'t str) -> Result<Events<'t>, Error> {
         for value in serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>() {
             value.map_err(|error| Error::Syntax("JSON", error.to_string()))?;
@@ -25,7 +25,7 @@ impl<'t> Events<'t> {
         Ok(Events { text, next: 0, line: 1, line_start: 0 })
     }
 
-    /// The text whose opening quote is at `start`. `None` if it has half of a surrogate pair.
+    /// Reads the string whose opening quote is at `start`. Returns `None` if the string has an incomplete surrogate pair.
     fn quoted(&mut self, start: usize) -> Option<String> {
         loop {
             let byte = *self.text.as_bytes().get(self.next)?;

@@ -25,7 +25,7 @@ pub use tree::{Event, Node, Position, Style, Token};
 
 use rscaler_types::Problem;
 
-/// Why a text has no documents. The messages name the line, and quote no value, because that may be a secret.
+/// Why a text can't be parsed into documents. The messages name the line. They quote no value, because a value may be a secret.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -41,9 +41,9 @@ pub enum Error {
     /// A character that looks like a space is where YAML needs a real one.
     #[error("line {line} has {space}, which is not a space in YAML: type a plain space, or none")]
     OddSpace {
-        /// Counted from 1.
+        /// The number of the line, counted from 1.
         line: usize,
-        /// Such as `a no-break space (U+00A0)`.
+        /// The name of the character, such as `a no-break space (U+00A0)`.
         space: String,
     },
 }
@@ -62,7 +62,7 @@ impl From<Error> for Problem {
 /// # Errors
 /// The first mistake. The work until then is in proportion to the text that was read.
 pub fn parse(text: &str) -> Result<Vec<Node>, Error> {
-    // Not all of JSON is YAML: several objects in a row are not, and neither are some characters in texts.
+    // Try the JSON parser first, because some JSON is not valid YAML: several objects in a row, and some characters in strings.
     if text.trim_start().starts_with(['{', '['])
         && let Ok(events) = json::Events::new(text)
     {

@@ -16,9 +16,11 @@ use super::tree::{Event, Position, Style, Token};
 const TAG_DIRECTIVE_BYTES_MAX: usize = 1024;
 const LINE_BREAKS: [char; 5] = ['\n', '\r', '\u{85}', '\u{2028}', '\u{2029}'];
 
-/// The events of a text, for readers of YAML that is not a document. It has no limits: the reader must stop in time.
+/// Iterates over the parser events of any YAML text, for callers that read something other than configuration documents. It enforces no
+/// limits, so the caller must enforce its own.
 pub struct Events<'t> {
-    /// From [`Box::into_raw`], because the parser has a pointer to itself. It also has one into `text`.
+    /// This pointer comes from [`Box::into_raw`], because the parser points to itself and must not move. The parser also points into
+    /// `text`.
     parser: *mut unsafe_sys::yaml_parser_t,
     text: &'t str,
     has_ended: bool,
@@ -117,7 +119,7 @@ impl Drop for Events<'_> {
     }
 }
 
-/// `None` for the start and the end of the stream and of a document.
+/// Copies an event out of libyaml. Returns `None` for the start and the end of the stream and of a document.
 ///
 /// # Safety
 /// The event is as the parser has returned it.

@@ -7,7 +7,7 @@ use super::tree::{DEPTH_MAX, Event, Style, Token};
 /// The length of `\ud83d\ude80`.
 const PAIR_BYTES: usize = 12;
 
-/// The text with such scalars rewritten, and with the same lines. `None` if it has none.
+/// Rewrites the scalars that libyaml would refuse, and keeps all line numbers. Returns `None` if the text has no such scalar.
 pub(super) fn repair(text: &str) -> Option<String> {
     // Only the parser can distinguish a scalar from the same characters in a script. So it gets a copy with the same offsets, in
     // which they are harmless.

@@ -1,5 +1,5 @@
-//! Turns a [`Node`] into JSON by what each of its fields takes. That is read from the schema of the kind, so a new field needs
-//! no code here.
+//! Converts a [`Node`] to JSON according to the type that each field accepts. The types come from the schema of the kind, so a new field
+//! needs no code here.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -17,7 +17,7 @@ static KINDS: LazyLock<BTreeMap<Kind, Shape>> =
 static UNKNOWN: LazyLock<Shape> = LazyLock::new(Shape::default);
 static TEXT: LazyLock<Shape> = LazyLock::new(|| Shape { takes_text: true, ..Shape::default() });
 
-/// What the fields of a kind take.
+/// Returns the types that the fields of a kind accept.
 fn shape_of(kind: Kind) -> Shape {
     match kind {
         Kind::Cluster => Shape::of::<Resource<rscaler_types::Cluster>>(),
@@ -65,15 +65,13 @@ impl Node {
     }
 }
 
-/// What a field takes.
+/// The type of value that a field accepts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Form {
-    /// A text.
     Text,
     /// A text or a map, such as a script or the name of its file.
     TextOrMap,
-    /// A list.
     List,
 }
 
@@ -103,28 +101,27 @@ fn is_among(text: &str, words: [&str; 4]) -> bool {
     words.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-/// What a place in a document takes. If it takes one of several forms, this has them all.
+/// Describes the values that a place in a document accepts. If the place accepts several forms, the shape includes all of them.
 #[derive(Default)]
 struct Shape {
     takes_null: bool,
     takes_text: bool,
     takes_flag: bool,
     takes_number: bool,
-    /// Conditions on labels are a text in the schema, but may be written as a map.
+    /// Whether the field holds conditions on labels. The schema calls them a text, but users may write them as a map.
     is_about_labels: bool,
     /// Whether this is the value of a parameter. `True` then becomes the text `true`, and an empty value stays null, because it might
     /// mean the default.
     is_argument: bool,
-    /// Variables of Ansible, at any depth. For Ansible, `yes` and `off` are booleans.
+    /// Whether the value is an Ansible variable or is nested in one. Ansible reads `yes` and `off` as booleans.
     is_of_ansible: bool,
-    /// An empty field is not left out, because the object would then mean something else: a selector or a grant would hold
-    /// for more hosts.
+    /// Whether empty fields are kept. Leaving one out would change the object's meaning: a selector or a grant would match more hosts.
     keeps_empty_fields: bool,
     items: Option<Box<Shape>>,
     fields: BTreeMap<String, Shape>,
-    /// The values of a map with any keys.
+    /// The shape of the values, if this is a map with arbitrary keys.
     entries: Option<Box<Shape>>,
-    /// For an object whose field `type` decides which others it has.
+    /// The shape for each value of the field `type`, if that field decides which other fields the object has.
     types: BTreeMap<String, Shape>,
 }
 
@@ -219,7 +216,8 @@ impl Shape {
         }
     }
 
-    /// Whether `node` is surely one item of this shape. `a, b` and `-l -a` may be meant as two.
+    /// Whether `node` is certainly a single list item of this shape. Texts such as `a, b` and `-l -a` are not, because they may be meant
+    /// as two items.
     fn is_one(&self, node: &Node) -> bool {
         match &*node.content {
             Content::Plain(text) | Content::Text(text) => {
@@ -255,7 +253,7 @@ impl Shape {
         }
     }
 
-    /// The boolean or the number that a scalar is, with or without quotes, if one is wanted.
+    /// Parses a scalar, quoted or not, as a boolean or a number if the field accepts that type.
     fn parsed(&self, text: &str) -> Option<Value> {
         match self {
             Shape { takes_flag: true, .. } => parse_flag(text).map(Value::Bool),
@@ -301,7 +299,7 @@ fn as_ansible_reads(node: &Node) -> Value {
     }
 }
 
-/// `2.0`, as some programs write a whole number, becomes `2`.
+/// Converts `2.0` to `2`, because some programs write whole numbers with a decimal point.
 fn without_point(number: Number) -> Number {
     number.to_string().strip_suffix(".0").and_then(|whole| whole.parse().ok()).unwrap_or(number)
 }

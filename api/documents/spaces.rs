@@ -1,5 +1,5 @@
-//! Finds the no-break space, or similar character, that has spoilt a YAML text. The parser takes it for a letter, and fails
-//! at a later line or not at all. Within a value it may be meant, so a text is never refused just for having one.
+//! Finds a no-break space, or a similar character, that has made a YAML text invalid. The parser treats it as a letter, and fails at a
+//! later line or not at all. Within a value it may be intended, so a text is never refused just for having one.
 
 use rscaler_types::odd_space_name;
 
@@ -7,9 +7,9 @@ use super::Error;
 use super::libyaml::Events;
 use super::tree::{self, Content, Node};
 
-/// The search parses the text up to a dozen times, so it is left out for a longer one.
+/// Texts that are longer than this are not searched, because the search parses the text up to a dozen times.
 const TEXT_BYTES_MAX: usize = 1 << 20;
-/// Only this many odd spaces are suspected.
+/// The search considers at most this many unusual spaces as the cause of an error.
 const SUSPECTS_MAX: usize = 1024;
 
 /// Finds the unusual space that has caused a syntax error: the first one whose replacement lets the parser get further.

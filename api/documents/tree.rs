@@ -10,11 +10,12 @@ use super::Error;
 
 /// The deepest nesting that is accepted. The fields of every kind need at most a quarter of it.
 pub(super) const DEPTH_MAX: usize = 32;
-/// Each value takes some hundred bytes of memory, even if its text is short. A value counts again for each alias of it.
+/// A text may have at most this many values, because each takes some hundred bytes of memory even if it is short. A value counts again for
+/// each alias of it.
 pub(super) const VALUES_MAX: usize = 1_000_000;
-/// The most text that all aliases together may stand for.
+/// All aliases together may expand to at most this many bytes.
 const ALIASED_BYTES_MAX: usize = 64 << 20;
-/// The most characters of a name that an error quotes.
+/// An error quotes at most this many characters of a name.
 const NAME_SHOWN_MAX: usize = 80;
 const MERGE_KEY: &str = "<<";
 /// Python writes bytes with this tag, in Base64. That text is not what the field is meant to have.
@@ -26,13 +27,13 @@ const PLAIN_TAGS: [&str; 4] =
 /// A value as it was typed, with its line. Clones share their content.
 #[derive(Clone)]
 pub struct Node {
-    /// For the value of a field: the line of the field's name.
+    /// The line of the value. For the value of a field, this is the line of the field's name.
     line: usize,
     pub(super) content: Arc<Content>,
 }
 
 pub(super) enum Content {
-    /// Without quotes, so it may stand for a number, a boolean or null.
+    /// A scalar without quotes, which may stand for a number, a boolean or null.
     Plain(String),
     Text(String),
     List(Vec<Node>),
@@ -65,7 +66,8 @@ impl Node {
         node.line
     }
 
-    /// As JSON in which each scalar is the text that was typed, or null. For the files of other tools, in which `1.10` and `0x720` are texts.
+    /// Converts the value to JSON in which each scalar is the text that was typed, or null. This is for the files of other tools, in which
+    /// `1.10` and `0x720` are texts.
     pub fn to_texts(&self) -> serde_json::Value {
         match &*self.content {
             _ if self.is_null() => serde_json::Value::Null,
@@ -97,29 +99,28 @@ impl Node {
     }
 }
 
-/// A step of a parser through its text.
+/// One item that the parser has found in a text, such as a scalar or the start of a list.
 pub struct Event {
-    /// What was found.
     pub token: Token,
-    /// Where it begins.
+    /// The line and column at which the item begins.
     pub at: Position,
-    /// Where it is in the text, with its anchor and its tag.
+    /// The byte range of the item in the text, including its anchor and its tag.
     pub(super) bytes: Range<usize>,
     /// The name after `&`.
     pub anchor: Option<String>,
-    /// Such as `!vault`, or `tag:yaml.org,2002:int` for `!!int`.
+    /// The YAML tag, such as `!vault`, or `tag:yaml.org,2002:int` for `!!int`.
     pub tag: Option<String>,
 }
 
 /// What an [`Event`] has found.
 pub enum Token {
-    /// Its text, without quotes and escapes.
+    /// A scalar's text, with quotes removed and escapes decoded.
     Scalar(String, Style),
     /// The name after `*`.
     Alias(String),
-    /// Its items follow.
+    /// The start of a list. The following events are its items.
     ListStart,
-    /// Its keys and values follow alternately.
+    /// The start of a map. The following events alternate between keys and values.
     MapStart,
     /// The end of a list or a map.
     End,
@@ -129,16 +130,15 @@ pub enum Token {
 pub enum Style {
     /// Without quotes.
     Plain,
-    /// In `"`.
+    /// In double quotes.
     DoubleQuoted,
-    /// In `'`, or as a block.
+    /// In single quotes, or as a block scalar.
     Other,
 }
 
 /// A line and a column in a text, both counted from 1.
 #[derive(Clone, Copy)]
 pub struct Position {
-    /// The line.
     pub line: usize,
     pub(super) column: usize,
 }
@@ -283,7 +283,7 @@ impl<E: Iterator<Item = Result<Event, Error>>> Builder<E> {
         Ok(Node { line: at.line, ..node })
     }
 
-    /// Counts a value as if it were written out, which it is when it becomes a document.
+    /// Counts an aliased value towards the limits at its full size, because it is copied when the document is converted.
     fn count_alias(&mut self, node: &Node, at: Position, depth: usize) -> Result<(), Error> {
         match &*node.content {
             Content::Plain(text) | Content::Text(text) => self.count_copy(text.len(), at),

@@ -40,7 +40,7 @@ pub(crate) fn accept_basic(headers: &mut HeaderMap) {
     }
 }
 
-/// What the password of basic authentication can be on a route.
+/// Says whether a route accepts a token as the password of basic authentication.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BasicPassword {
     /// The password is always meant for a proxy, and is never a token.
@@ -190,7 +190,7 @@ pub(crate) async fn find_caller(ctx: &Context, token: &str, address: IpAddr) -> 
         Some(caller) if ctx.is_over(caller.expires) => Err(Problem::unauthenticated(INVALID_TOKEN)),
         Some(caller) => Ok(caller),
         None => {
-            // Count it first, so that requests with invalid tokens cannot cause any number of requests to the leader.
+            // Apply the rate limit first, so that invalid tokens cannot cause unlimited requests to the leader.
             ctx.limiter().check_wrong_token(address)?;
             // The token may be newer than what this peer has applied, for example if the peer has just joined.
             if !matches!(tokio::time::timeout(CATCH_UP_MAX, ctx.handle().linearize()).await, Ok(Ok(_))) {

@@ -15,12 +15,12 @@ use tokio_util::sync::CancellationToken;
 
 use rscaler_types::{Change, Changes};
 
-/// Maximum number of batches: a few minutes of a busy control plane.
+/// The ring keeps at most this many batches, which cover a few minutes on a busy control plane.
 const BATCHES_MAX: usize = 8192;
-/// Maximum number of changes in all batches: a few megabytes.
+/// All batches together hold at most this many changes, which take a few megabytes.
 const CHANGES_MAX: usize = 32_768;
-/// Changes that follow each other more closely are collected together. Otherwise each write would wake two more threads on every peer.
-/// Watching clients, and streams whose token has ended, wait that long at most.
+/// Changes that arrive within this time are collected together. Otherwise each write would wake two more threads on every peer. This
+/// delays notifications to watchers, and the end of streams whose token has ended, by at most this time.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// The last changes, in log order. The index of a batch is that of its last log entry. Other peers may form different

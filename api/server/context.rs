@@ -64,11 +64,11 @@ pub trait Readiness: Send + Sync + 'static {
 
 /// Services that the surrounding peer provides to the API.
 pub struct Hooks {
-    /// For `GET /api/v1/backup`.
+    /// Creates the backups for `GET /api/v1/backup`.
     pub backup: Arc<dyn Backup>,
-    /// For `/readyz`.
+    /// The parts of the peer that `/readyz` checks.
     pub readiness: Vec<Arc<dyn Readiness>>,
-    /// For `/api/v1/nodes/{name}/ssh` and `/terminal`.
+    /// Connects to hosts for `/api/v1/nodes/{name}/ssh` and `/terminal`.
     pub nodes: Arc<dyn NodeAccess>,
 }
 
@@ -124,7 +124,7 @@ impl Context {
         Context::forwarding(handle, hooks, limits, None)
     }
 
-    /// Like [`Context::new`]. With a forwarder, what agents send also goes to remote stores.
+    /// Like [`Context::new`]. If there is a forwarder, the samples that agents send are also forwarded to remote stores.
     pub fn forwarding(handle: Handle, hooks: Hooks, limits: Limits, forwarder: Option<Forwarder>) -> Context {
         let ring = Arc::new(Ring::new(handle.applied()));
         Context {
@@ -265,7 +265,7 @@ impl Context {
         &self.inner.ready
     }
 
-    /// The replicated clock. Before its first tick: the clock of this machine.
+    /// Returns the time of the replicated clock, or this machine's time if the replicated clock has not ticked yet.
     pub(crate) fn now(&self) -> Timestamp {
         let replicated = self.inner.handle.read(|state| state.clock().wall);
         if replicated.0 > 0 { replicated } else { Timestamp(jiff::Timestamp::now().as_millisecond()) }

@@ -99,7 +99,7 @@ struct FailureCounts {
 
 impl FailureCounts {
     fn add(&mut self, more: FailedLogins) {
-        // One of the places is reserved for all other addresses.
+        // Keep one entry free, to count the failures of all other addresses together.
         let place = more.address.map(network).filter(|place| {
             self.places.contains_key(place) || self.places.len() + 1 < FailedLogins::PLACES_MAX
         });

@@ -9,12 +9,13 @@ use rscaler_model::Name;
 /// How long a peer remembers a name after its last use.
 const REMEMBERED_FOR: Duration = Duration::from_secs(600);
 
-/// Each name with the time of its last use.
+/// Maps each host to its fully qualified name and the time when that name was last used.
 #[derive(Default)]
 pub(crate) struct GuessedNames(Mutex<HashMap<Name, (String, Instant)>>);
 
 impl GuessedNames {
-    /// Whether `host` is the full name of a node, or can become that. `stored` finds the name that other peers have taken.
+    /// Records `host` as the fully qualified name of `node` if the node has none yet, and returns whether it is the node's name. `stored`
+    /// looks up a name that another peer has already chosen.
     pub(crate) fn claim(&self, node: &Name, host: &str, stored: impl FnOnce() -> Option<String>) -> bool {
         let mut all = self.0.lock();
         if all.get(node).is_none_or(|(_, used)| used.elapsed() > REMEMBERED_FOR) {

@@ -1,4 +1,4 @@
-//! The samples of remote write that this peer has not stored. Most agents say nothing about that.
+//! Tracks the remote-write samples that this peer has not stored, because most agents do not report such losses.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -27,7 +27,7 @@ pub(crate) struct Loss {
     at: Instant,
     counts_for: Duration,
     pub(crate) why: String,
-    /// Whether no counter has wanted the samples.
+    /// Whether the samples were dropped because no counter is configured to store them.
     pub(crate) is_unwanted: bool,
 }
 

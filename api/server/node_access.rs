@@ -8,14 +8,14 @@ use tokio::sync::mpsc;
 
 use rscaler_types::{TerminalEnd, TerminalSize};
 
-/// Who wants to connect to which node.
+/// Identifies a user who wants to connect to a host, and that host.
 #[derive(Clone, Debug)]
 pub struct Visitor {
-    /// The node, which exists.
+    /// The name of an existing host.
     pub node: Name,
     /// The user or token that connects, and the address of the client.
     pub origin: Origin,
-    /// The name with which the caller's SSH client logs in, if it says so.
+    /// The user name with which the caller's SSH client will log in, if the caller has sent it.
     pub user: Option<String>,
 }
 

@@ -42,7 +42,7 @@ pub(crate) enum Error {
     Refused(String),
 }
 
-/// One login.
+/// One attempt to log in at an identity provider.
 pub(crate) struct Attempt<'a> {
     pub(crate) provider: &'a IdentityProvider,
     /// Where the provider sends the browser back to.

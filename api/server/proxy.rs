@@ -12,10 +12,10 @@ use warp::http::{HeaderMap, HeaderValue, Request, Uri, Version, header};
 const FORWARDED_FOR: &str = "x-forwarded-for";
 const FORWARDED_HOST: &str = "x-forwarded-host";
 pub(crate) const FORWARDED_PREFIX: &str = "x-forwarded-prefix";
-/// Only proxies send these.
+/// A request with one of these headers has come through a proxy.
 const PROXY_HEADERS: [&str; 6] =
     [FORWARDED_FOR, FORWARDED_HOST, "x-forwarded-proto", "x-real-ip", "forwarded", "via"];
-/// If the sub-path began with one of these, requests with and without it would look the same.
+/// A proxy's sub-path may not begin with one of these folders, because requests with and without the sub-path would look the same.
 const OWN_FOLDERS: [&str; 3] = ["api", "assets", "prometheus"];
 const PREFIX_BYTES_MAX: usize = 200;
 
@@ -67,9 +67,9 @@ fn parse_hop(hop: &[u8]) -> Option<SocketAddr> {
     hop.parse().ok().or_else(|| Some(SocketAddr::new(hop.trim_matches(['[', ']']).parse().ok()?, 0)))
 }
 
-/// The sub-path under which the client sees this API, such as `/rscaler`; empty if there is none.
+/// Returns the sub-path under which the client sees this API, such as `/rscaler`. It is empty if there is none.
 ///
-/// Anybody may name it, because it changes only the answer to that very request.
+/// Any client may set the sub-path, because it changes only the answer to that client's own request.
 pub(crate) fn base_path(headers: &HeaderMap) -> &str {
     checked_base_path(headers).unwrap_or_default()
 }
@@ -90,7 +90,7 @@ pub(crate) fn checked_base_path(headers: &HeaderMap) -> Result<&str, Problem> {
     })
 }
 
-/// The path without a last slash, if it is one that a base path may be.
+/// Removes the trailing slash of a path. Returns `None` if the path is not valid as a base path.
 fn plain_path(path: &str) -> Option<&str> {
     let path = path.strip_suffix('/').unwrap_or(path);
     let mut segments = path.split('/');
@@ -103,8 +103,8 @@ fn is_plain_segment(segment: &str) -> bool {
         && segment.chars().all(|c| c.is_ascii_alphanumeric() || "-._~".contains(c))
 }
 
-/// The header `X-Forwarded-Prefix` that a proxy has forgotten: the path of the setting `public_url`. `None` for a request that has
-/// not come through that proxy. `own_url` is the address of this peer.
+/// Returns a value for `X-Forwarded-Prefix` if the proxy has not sent that header. The value is the path of the setting `public_url`.
+/// Returns `None` for a request that has not come through that proxy. `own_url` is the address of this peer.
 pub(crate) fn forgotten_prefix<B>(
     request: &Request<B>,
     public_url: &str,
@@ -118,7 +118,7 @@ pub(crate) fn forgotten_prefix<B>(
     let host = host.and_then(|host| host.to_str().ok()?.split(',').next()?.trim().parse::<Authority>().ok());
     let host = host.or_else(|| request.uri().authority().cloned());
     let is_public = host.is_some_and(|host| {
-        // The `$host` of nginx has no port.
+        // Accept a host without a port, because nginx's `$host` leaves the port out.
         let is_same_port = host.port_u16().is_none_or(|port| port == port_of(&public));
         let is_own =
             own_url.parse::<Uri>().is_ok_and(|own| own.authority() == Some(&host) && own.path() == "/");

@@ -88,8 +88,8 @@ impl Request {
         self.caller.as_ref().ok_or_else(|| Problem::unauthenticated("this needs a token"))
     }
 
-    /// Reads what a change refers to. If that fails, another peer may have just created it: this peer then catches up, and reads
-    /// again.
+    /// Reads an object that a change refers to. If the read fails, this peer catches up with the leader and reads again, because the
+    /// object may have just been created through another peer.
     pub(crate) async fn referred<T, E>(&self, read: impl Fn(&State) -> Result<T, E>) -> Result<T, E> {
         let handle = self.ctx.handle();
         match handle.read(&read) {
@@ -101,7 +101,7 @@ impl Request {
         }
     }
 
-    /// What the route needs of the caller.
+    /// Returns the caller together with the right that the route requires.
     pub(crate) fn permit(&self) -> Result<Permit, Problem> {
         let caller = self.caller()?.clone();
         match self.access {
@@ -112,7 +112,7 @@ impl Request {
         }
     }
 
-    /// Checks that the caller may make these changes, and makes them depend on what was checked.
+    /// Checks that the caller may make these changes. Each change then applies only to the version of the object that was checked.
     pub(crate) fn authorize(&self, changes: &mut [Change]) -> Result<(), Problem> {
         let caller = self.caller()?;
         if caller.has(ADMINISTER) {
@@ -194,7 +194,7 @@ impl Request {
         }
     }
 
-    /// What `If-Match` and `If-None-Match` say.
+    /// Reads the precondition from the headers `If-Match` and `If-None-Match`.
     pub(crate) fn guard(&self) -> Result<Guard, Problem> {
         let matching = self.header(header::IF_MATCH)?;
         let none_matching = self.header(header::IF_NONE_MATCH)?;
@@ -286,7 +286,8 @@ impl Request {
         self.propose(part, command).await?.map_err(Into::into)
     }
 
-    /// Counts `bytes` in all, for the body or for what is made of it, towards the client's share of memory, until the request ends.
+    /// Reserves a total of `bytes` from the client's share of memory until the request ends. The memory is for the body, or for data that
+    /// is decoded from it.
     pub(crate) fn reserve(&mut self, bytes: usize) -> Result<(), Problem> {
         let client = || Client::new(self.caller.as_ref().map(|caller| &caller.actor), self.address);
         if self.room.get_or_insert_with(|| self.ctx.bodies().begin(client())).widen(bytes) {

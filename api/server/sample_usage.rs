@@ -39,8 +39,8 @@ impl Census {
     fn take(handle: &Handle) -> Census {
         let (mut status, mut next) = handle.read(|state| state.series().begin_status());
         while let Some(from) = next {
-            // In several steps, because log entries cannot be applied while the state is being read, and there may be a
-            // million series.
+            // Count in several steps, because there may be a million series, and log entries cannot be applied while the state is being
+            // read.
             next = handle.read(|state| state.series().add_status(from, &mut status));
         }
         Census { taken: Instant::now(), status, used: measure(handle) }

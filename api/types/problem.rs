@@ -208,7 +208,7 @@ impl Problem {
         response
     }
 
-    /// The same response in the form of Prometheus's HTTP API.
+    /// Returns the HTTP response in the error format of Prometheus's HTTP API.
     pub fn to_prometheus(&self) -> Response<Vec<u8>> {
         let kind = match self.status {
             400 | 413 | 415 => "bad_data",

@@ -17,9 +17,9 @@ pub struct Listing {
     pub selector: Option<String>,
     /// Only objects of this cluster.
     pub cluster: Option<String>,
-    /// The most objects on a page.
+    /// A page has at most this many objects.
     pub limit: Option<u32>,
-    /// The `next` of the page before.
+    /// The value of `next` from the previous page.
     pub cursor: Option<String>,
 }
 
@@ -27,7 +27,7 @@ pub struct Listing {
 #[derive(Clone, Debug, PartialEq)]
 #[deprecated(note = "use `Client::put`")]
 pub struct Written<T> {
-    /// Whether it is new.
+    /// Whether the write has created the object.
     pub created: bool,
     /// The object as it is now.
     pub object: T,
@@ -55,7 +55,7 @@ impl Client {
         }
     }
 
-    /// An object as JSON.
+    /// Returns an object as JSON.
     #[deprecated(note = "use `Client::get`")]
     pub async fn get_value(&self, kind: Kind, name: &str) -> Result<Value, Error> {
         self.get(kind, name).await

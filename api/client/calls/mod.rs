@@ -29,7 +29,7 @@ pub(super) fn segment(text: &str) -> String {
             out.push_str(&format!("%{byte:02X}"));
         }
     }
-    // A segment of dots alone would lead up the path.
+    // Escape a segment that has only dots, because `..` would refer to the parent path.
     if out.bytes().all(|byte| byte == b'.') { out.replace('.', "%2E") } else { out }
 }
 

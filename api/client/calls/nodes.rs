@@ -13,7 +13,7 @@ use rscaler_types::{
     Mbean, Name, NodeState, NodeSummary, Suggestion,
 };
 
-/// Which readings are searched for.
+/// The filters of a search for readings.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
 pub struct CheckFilter {
     /// Only on hosts of this cluster.
@@ -42,7 +42,7 @@ impl Client {
         self.fetch(Call::post(node_path(node, "uncordon"))).await
     }
 
-    /// What a cluster has last found in the inventory that it follows.
+    /// Returns what a cluster last found in the inventory that it follows.
     pub async fn follow_state(&self, cluster: &str) -> Result<FollowState, Error> {
         self.fetch(Call::get(format!("{}/follow", object_path(Kind::Cluster, cluster)))).await
     }
@@ -64,7 +64,7 @@ impl Client {
         self.read_list(call, ITEMS_MAX).await
     }
 
-    /// Lets a peer connect to a host, step by step.
+    /// Asks a peer to connect to a host, and returns the result of each step of the connection.
     pub async fn test_connection(&self, node: &str) -> Result<ConnectionTest, Error> {
         self.fetch(Call::post(node_path(node, "test-connection"))).await
     }
@@ -105,12 +105,13 @@ impl Client {
         self.read_list(Call::get(node_path(node, "checks")), ITEMS_MAX).await
     }
 
-    /// Last readings on all hosts, by host and counter; at most `most`.
+    /// Returns at most `most` of the last readings on all hosts, ordered by host and counter.
     pub async fn search_checks(&self, filter: &CheckFilter, most: usize) -> Result<Vec<Check>, Error> {
         self.read_list(Call::get("/api/v1/checks").filter(filter)?, most).await
     }
 
-    /// MBeans of a host's JVM whose names match `pattern`, at most `most`; their attributes have values if `values`.
+    /// Returns at most `most` MBeans of a host's JVM whose names match `pattern`. If `values` is true, their attributes include the
+    /// values.
     pub async fn mbeans(
         &self,
         node: &str,
@@ -128,7 +129,7 @@ fn node_path(node: &str, rest: &str) -> String {
     format!("{}/{rest}", object_path(Kind::Node, node))
 }
 
-/// The table that sums up each host. `filter` has the parameters of the route.
+/// Returns a table with a summary of each host. `filter` has the query parameters of the route.
 pub async fn node_summary(client: &Client, filter: &serde_json::Value) -> Result<NodeSummary, Error> {
     client.fetch(Call::get("/api/v1/node-summary").filter(filter)?).await
 }
@@ -138,7 +139,7 @@ pub async fn host_history(client: &Client, node: &Name, most: usize) -> Result<V
     client.read_list(Call::get(node_path(node.as_str(), "history")), most).await
 }
 
-/// Lets one counter of a host be read now, or all. It does not wait for the results.
+/// Asks for one counter of a host, or all of them, to be read now. It does not wait for the results.
 pub async fn read_now(client: &Client, node: &Name, counter: Option<&Name>) -> Result<(), Error> {
     let mut call = Call::post(node_path(node.as_str(), "read-now"));
     if let Some(counter) = counter {

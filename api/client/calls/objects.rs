@@ -37,7 +37,7 @@ impl Client {
         self.read_list(Call::get(kind_path(kind)).filter(&filter)?, most).await
     }
 
-    /// The objects that use this object. The error has status 404 if the peer is too old to know.
+    /// Returns the objects that use this object. The error has status 404 if the peer's release does not have this route.
     pub async fn references(&self, kind: Kind, name: &Name) -> Result<Vec<Reference>, Error> {
         let filter = json!({"kind": kind.as_str(), "name": name});
         self.read_list(Call::get("/api/v1/references").filter(&filter)?, ITEMS_MAX).await
@@ -50,7 +50,7 @@ impl Client {
         self.fetch(Call::post("/api/v1/dashboards/convert-grafana").filter(&filter)?.json(source)?).await
     }
 
-    /// An object. The error has status 404 if there is none of this name.
+    /// Returns an object. The error has status 404 if there is none of this name.
     pub async fn get<T: DeserializeOwned>(&self, kind: Kind, name: &str) -> Result<T, Error> {
         self.fetch(Call::get(object_path(kind, name))).await
     }
@@ -72,7 +72,7 @@ impl Client {
         Ok(self.put_with_warnings(kind, name, object, version).await?.0)
     }
 
-    /// Like [`Client::put`], and also returns what the peer warns of.
+    /// Like [`Client::put`], and also returns the peer's warnings.
     pub async fn put_with_warnings<T: Serialize + DeserializeOwned>(
         &self,
         kind: Kind,
@@ -90,7 +90,7 @@ impl Client {
         Ok(self.patch_with_warnings(kind, name, patch).await?.0)
     }
 
-    /// Like [`Client::patch`], and also returns what the peer warns of.
+    /// Like [`Client::patch`], and also returns the peer's warnings.
     pub async fn patch_with_warnings(
         &self,
         kind: Kind,
@@ -106,7 +106,7 @@ impl Client {
         self.delete_with_warnings(kind, name).await.map(drop)
     }
 
-    /// Like [`Client::delete`], and returns what the peer warns of.
+    /// Like [`Client::delete`], and returns the peer's warnings.
     pub async fn delete_with_warnings(&self, kind: Kind, name: &str) -> Result<Vec<String>, Error> {
         Ok(self.read(Call::new(Method::DELETE, object_path(kind, name))).await?.warnings)
     }
@@ -168,7 +168,7 @@ impl Client {
         self.put_file_content_with_warnings(name, content.into()).await.map(drop)
     }
 
-    /// Like [`Client::put_file_content`], and returns what the peer warns of.
+    /// Like [`Client::put_file_content`], and returns the peer's warnings.
     pub async fn put_file_content_with_warnings(
         &self,
         name: &str,

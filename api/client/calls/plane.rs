@@ -17,15 +17,15 @@ pub struct EventFilter {
     /// Only events of this type, such as `run-started`.
     #[serde(rename = "type")]
     pub kind: Option<String>,
-    /// Only what this actor did: `user/NAME`, `token/NAME`, `peer/ID`, `system`.
+    /// Only events that this actor caused: `user/NAME`, `token/NAME`, `peer/ID`, `system`.
     pub actor: Option<String>,
-    /// Only what was requested from this IP address.
+    /// Only events of requests from this IP address.
     pub address: Option<String>,
     /// Only events since this time: RFC 3339, or `-1h` from now.
     pub from: Option<String>,
     /// Only events before this time.
     pub to: Option<String>,
-    /// Only what was requested with the token or login of this name.
+    /// Only events of requests that used the token or login of this name.
     pub token: Option<String>,
     /// Only events about this kind of object.
     pub object: Option<String>,
@@ -38,7 +38,7 @@ pub struct EventFilter {
 }
 
 impl Client {
-    /// Events, newest first, at most `most`.
+    /// Returns at most `most` events, newest first.
     pub async fn events(&self, filter: &EventFilter, most: usize) -> Result<Vec<Event>, Error> {
         self.read_list(Call::get("/api/v1/events").filter(filter)?, most).await
     }
@@ -69,7 +69,7 @@ impl Client {
         Ok(self.settings_with_warnings().await?.0)
     }
 
-    /// Like [`Client::settings`], with warnings of what will soon be deleted.
+    /// Like [`Client::settings`], and also returns warnings about data that will soon be deleted.
     pub async fn settings_with_warnings(&self) -> Result<(Settings, Vec<String>), Error> {
         let answer = self.read(Call::get("/api/v1/settings")).await?;
         Ok((answer.json()?, answer.warnings))
@@ -80,8 +80,8 @@ impl Client {
         Ok(self.change_settings_with_warnings(patch, false).await?.0)
     }
 
-    /// Like [`Client::change_settings`], and answers like [`Client::settings_with_warnings`]. With `now`, a shorter retention
-    /// does not wait for an hour.
+    /// Like [`Client::change_settings`], and also returns warnings as [`Client::settings_with_warnings`] does. With `now`, a shorter
+    /// retention takes effect at once instead of after an hour.
     pub async fn change_settings_with_warnings(
         &self,
         patch: &Value,
@@ -97,7 +97,8 @@ impl Client {
         self.read_list(Call::get("/api/v1/peers"), ITEMS_MAX).await
     }
 
-    /// What has disturbed the control plane in the last hour. The error has status 404 if the peer is too old to know.
+    /// Returns the disturbances of the control plane in the last hour. The error has status 404 if the peer's release does not have this
+    /// route.
     pub async fn steadiness(&self) -> Result<Steadiness, Error> {
         self.fetch(Call::get("/api/v1/steadiness")).await
     }
@@ -158,12 +159,13 @@ impl Client {
         self.bytes(Call::get("/api/v1/backup").streams()).await
     }
 
-    /// Like [`Client::backup`], of what the answering peer has. It needs no majority, and may lack the newest changes.
+    /// Like [`Client::backup`], but backs up the local state of the peer that answers. It needs no majority, and may lack the newest
+    /// changes.
     pub async fn stale_backup(&self) -> Result<ByteStream, Error> {
         self.bytes(Call::get("/api/v1/backup").query("stale", true).streams()).await
     }
 
-    /// Whether there are good backups. The error has status 404 if the peer is too old to know.
+    /// Returns the status of the backups. The error has status 404 if the peer's release does not have this route.
     pub async fn backup_status(&self) -> Result<BackupStatus, Error> {
         self.fetch(Call::get("/api/v1/backups")).await
     }
@@ -178,7 +180,7 @@ impl Client {
         self.send_ignoring_body(Call::post("/api/v1/backups/keyring").json(saved)?).await
     }
 
-    /// Lets later backups be made for a recovery key. The error has status 409 if there is another one that it may not replace.
+    /// Sets the recovery key that can open later backups. The error has status 409 if another key is set and may not be replaced.
     pub async fn set_recovery_key(&self, key: &NewRecoveryKey) -> Result<(), Error> {
         self.send_ignoring_body(Call::post("/api/v1/backups/recovery-key").json(key)?).await
     }

@@ -8,7 +8,7 @@ use crate::{Call, Client, Error};
 use rscaler_types::{FabricTasks, Kind, ProjectFiles, ProjectPush, ProjectPushed, ProjectState, RunStarted};
 
 impl Client {
-    /// The versions of all projects, at most `most` projects.
+    /// Returns the versions of each project, for at most `most` projects.
     pub async fn project_states(&self, most: usize) -> Result<Vec<ProjectState>, Error> {
         self.read_list(Call::get("/api/v1/project-states"), most).await
     }
@@ -44,7 +44,7 @@ impl Client {
         Ok(self.push_project_with_warnings(name, push).await?.0)
     }
 
-    /// Like [`Client::push_project`], and also returns what the peer warns of.
+    /// Like [`Client::push_project`], and also returns the peer's warnings.
     pub async fn push_project_with_warnings(
         &self,
         name: &str,

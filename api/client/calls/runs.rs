@@ -29,7 +29,7 @@ pub struct RunFilter {
     pub messages_of: Option<Name>,
 }
 
-/// What is searched for among the runs of a [`RunFilter`].
+/// Further conditions for the runs that pass a [`RunFilter`].
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
 pub struct RunSearch {
     /// Only runs with a step of this action.
@@ -66,7 +66,7 @@ impl TaskFilter {
     }
 }
 
-/// Like [`Client::search_runs_of_job`], and only those with one of these `causes`, which have commas between them.
+/// Like [`Client::search_runs_of_job`], but returns only runs whose cause is in the comma-separated list `causes`.
 pub async fn search_runs_by_cause(
     client: &Client,
     (filter, search, job): (&RunFilter, &RunSearch, Option<&Name>),
@@ -88,12 +88,12 @@ impl Client {
         self.fetch(Call::post(format!("{}/run", object_path(Kind::Node, node))).json(request)?).await
     }
 
-    /// Runs, newest first, at most `most`.
+    /// Returns at most `most` runs, newest first.
     pub async fn runs(&self, filter: &RunFilter, most: usize) -> Result<Vec<Run>, Error> {
         self.search_runs(filter, &RunSearch::default(), most).await
     }
 
-    /// Those of [`Client::runs`] that a search finds.
+    /// Like [`Client::runs`], but returns only the runs that match a search.
     pub async fn search_runs(
         &self,
         filter: &RunFilter,
@@ -103,7 +103,7 @@ impl Client {
         self.read_list(Call::get("/api/v1/runs").filter(filter)?.filter(search)?, most).await
     }
 
-    /// A run, with all that its steps do.
+    /// Returns a run with the details of its steps.
     pub async fn run(&self, id: u64) -> Result<Run, Error> {
         self.fetch(Call::get(format!("/api/v1/runs/{id}"))).await
     }
@@ -118,7 +118,7 @@ impl Client {
         Ok(self.retry_run_with_warnings(id, request).await?.0)
     }
 
-    /// Like [`Client::retry_run`], and also returns what the peer warns of.
+    /// Like [`Client::retry_run`], and also returns the peer's warnings.
     pub async fn retry_run_with_warnings(
         &self,
         id: u64,
@@ -128,7 +128,7 @@ impl Client {
         Ok((answer.json()?, answer.warnings))
     }
 
-    /// Lets no further task of a run begin.
+    /// Pauses a run, so that none of its tasks begins until it is resumed.
     pub async fn pause_run(&self, id: u64) -> Result<Run, Error> {
         self.fetch(Call::post(format!("/api/v1/runs/{id}/pause"))).await
     }
@@ -138,13 +138,13 @@ impl Client {
         self.fetch(Call::post(format!("/api/v1/runs/{id}/resume"))).await
     }
 
-    /// Lets the step with this index begin. The error has status 409 if it does not wait for that.
+    /// Approves the step with this index, so that it can begin. The error has status 409 if the step does not wait for approval.
     pub async fn approve_step(&self, run: u64, step: u32) -> Result<Run, Error> {
         self.fetch(Call::post(format!("/api/v1/runs/{run}/approve")).json(&Decision { step: Some(step) })?)
             .await
     }
 
-    /// Lets the step with this index fail. The error has status 409 if it does not wait for approval.
+    /// Rejects the step with this index, so that it fails. The error has status 409 if the step does not wait for approval.
     pub async fn reject_step(&self, run: u64, step: u32) -> Result<Run, Error> {
         self.fetch(Call::post(format!("/api/v1/runs/{run}/reject")).json(&Decision { step: Some(step) })?)
             .await
@@ -186,7 +186,7 @@ impl Client {
         self.fetch(Call::post(format!("{}/run", object_path(Kind::Job, name))).json(request)?).await
     }
 
-    /// What a job would do.
+    /// Returns what a job would do, without starting it.
     pub async fn plan_job(&self, name: &str, request: &JobRequest) -> Result<JobPlan, Error> {
         self.fetch(Call::post(format!("{}/plan", object_path(Kind::Job, name))).json(request)?).await
     }
@@ -215,17 +215,16 @@ impl Client {
         self.fetch(Call::get(format!("{}/next", object_path(Kind::Schedule, name)))).await
     }
 
-    /// The same for all schedules.
+    /// Returns the next times and the last run of every schedule.
     pub async fn schedule_states(&self) -> Result<Vec<ScheduleState>, Error> {
         self.read_list(Call::get("/api/v1/schedule-states"), ITEMS_MAX).await
     }
 
-    /// Tasks, newest first, at most `most`.
+    /// Returns at most `most` tasks, newest first.
     pub async fn tasks(&self, filter: &TaskFilter, most: usize) -> Result<Vec<Task>, Error> {
         self.read_list(Call::get("/api/v1/tasks").filter(filter)?, most).await
     }
 
-    /// A task.
     pub async fn task(&self, id: u64) -> Result<Task, Error> {
         self.fetch(Call::get(format!("/api/v1/tasks/{id}"))).await
     }
@@ -250,7 +249,7 @@ impl Client {
         Ok(self.read(Call::get(format!("/api/v1/tasks/{id}/files/{}", segment(name)))).await?.body)
     }
 
-    /// What people did in terminals, newest first, at most `most`.
+    /// Returns at most `most` terminal sessions, newest first.
     pub async fn terminal_sessions(
         &self,
         node: Option<&Name>,
@@ -270,7 +269,7 @@ impl Client {
         Ok(self.read(output_call(task).filter(&json!({"stream": stream}))?).await?.body)
     }
 
-    /// Streams the same text while it is written, until the task has ended.
+    /// Streams the output of a task as text while it is written, until the task has ended.
     pub async fn follow_text(&self, task: u64, stream: Option<Stream>) -> Result<ByteStream, Error> {
         self.bytes(output_call(task).filter(&json!({"stream": stream, "follow": true}))?.streams()).await
     }

@@ -77,7 +77,7 @@ impl Client {
         self.fetch(Call::get("/prometheus/api/v1/query_range").filter(&asked)?).await
     }
 
-    /// The counters that are read once for a cluster, and fail there.
+    /// Returns the failing counters among those that are read once for a whole cluster.
     pub async fn cluster_failures(&self) -> Result<Vec<ClusterFailure>, Error> {
         self.read_list(Call::get("/api/v1/cluster-failures"), crate::ITEMS_MAX).await
     }
@@ -101,7 +101,7 @@ pub struct PromqlGraph {
     pub answer: PromqlAnswer,
     /// For each series: the end of a step, and the lowest and the highest value within it.
     pub extremes: Vec<Vec<(f64, String, String)>>,
-    /// If the extremes may not be exact: a shorter peak may have gone further.
+    /// This is set if the extremes may be inexact. A peak that was shorter than this time may have been higher or lower than reported.
     pub resolution: Option<f64>,
 }
 

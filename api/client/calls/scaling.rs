@@ -34,7 +34,7 @@ impl Client {
         self.fetch(Call::post(format!("{}/scale", object_path(Kind::Cluster, cluster))).json(request)?).await
     }
 
-    /// What a scaling policy would have done.
+    /// Returns what a scaling policy would have done in the past.
     pub async fn test_scaling(&self, policy: &str, request: &TestScaling) -> Result<ScalingTest, Error> {
         let call = Call::post(format!("{}/test", object_path(Kind::ScalingPolicy, policy)));
         self.fetch(call.json(request)?).await
@@ -71,7 +71,7 @@ impl Client {
         self.fetch(Call::post(format!("{}/check", object_path(Kind::Ec2Profile, profile)))).await
     }
 
-    /// The least IAM policy with which an EC2 profile works.
+    /// Returns the minimal IAM policy that an EC2 profile needs.
     pub async fn ec2_policy(&self, profile: &str) -> Result<Ec2Policy, Error> {
         self.fetch(Call::get(format!("{}/policy", object_path(Kind::Ec2Profile, profile)))).await
     }

@@ -30,7 +30,7 @@ impl Client {
         self.fetch(Call::post(format!("{}/execute", object_path(Kind::Trigger, name))).json(request)?).await
     }
 
-    /// Says that the caller takes care of what a trigger has reported.
+    /// Acknowledges a trigger's alerts, which tells others that the caller is handling them.
     pub async fn acknowledge(&self, name: &str, request: &Acknowledge) -> Result<TriggerState, Error> {
         self.fetch(Call::post(format!("{}/acknowledge", object_path(Kind::Trigger, name))).json(request)?)
             .await
@@ -46,7 +46,7 @@ impl Client {
         self.fetch(Call::get(format!("/api/v1/incidents/{id}"))).await
     }
 
-    /// Says that the caller takes care of an incident.
+    /// Acknowledges an incident, which tells others that the caller is handling it.
     pub async fn acknowledge_incident(&self, id: u64, request: &Acknowledge) -> Result<Incident, Error> {
         self.fetch(Call::post(format!("/api/v1/incidents/{id}/acknowledge")).json(request)?).await
     }
@@ -62,7 +62,7 @@ impl Client {
             .await
     }
 
-    /// The actions whose messages don't get through.
+    /// Returns the actions whose messages can't be delivered.
     pub async fn delivery_troubles(&self) -> Result<Vec<DeliveryTrouble>, Error> {
         self.read_list(Call::get("/api/v1/delivery-troubles"), ITEMS_MAX).await
     }

@@ -21,7 +21,7 @@ use std::sync::OnceLock;
 use rscaler_model::pack_labels::REFERENCE;
 use serde_json::Value;
 
-/// The label of the objects of a service's pack. Its value is the name of the pack.
+/// The objects of a service's pack have this label. Its value is the name of the pack.
 pub const LABEL: &str = "pack";
 
 /// The label of each shipped trigger. Its value is the trigger's name in its pack.
@@ -32,9 +32,9 @@ pub const FIRST_LINE: &str = "# Finds a service on this host, and measures it.";
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The documents that watch one kind of thing.
+/// A set of documents that monitors one kind of system, such as Linux or a database.
 pub struct Pack {
-    /// Also the name of its counter and its dashboard.
+    /// The name of the pack, which is also the name of its counter and its dashboard.
     pub name: &'static str,
     /// The name that is displayed to users.
     pub title: &'static str,
@@ -50,11 +50,11 @@ pub struct Member {
     pub title: Option<String>,
     /// The group of metrics that the trigger needs, if that is not collected by default.
     pub needs: Option<String>,
-    /// One for each measure that the expression of a trigger compares.
+    /// The graph headings, one for each measure that the trigger's expression compares.
     pub measures: Vec<MeasureHeading>,
 }
 
-/// What the graph of a measure says about it.
+/// The title and the unit of a measure's graph.
 pub struct MeasureHeading {
     /// The short title of the graph.
     pub title: String,
@@ -95,7 +95,7 @@ pub static LINUX: Pack = pack!("linux", "Linux metrics");
 /// The counter and the triggers for every JVM.
 pub static JVM: Pack = pack!("jvm", "JVM metrics");
 
-/// The files that scripts can include. Those for evidence only read, and end within 20 seconds.
+/// The files that scripts can include. The scripts that collect evidence change nothing on the host, and end within 20 seconds.
 const SCRIPTS: &[(&str, &str)] = files![
     "certificates.sh",
     "containers.sh",
@@ -154,17 +154,17 @@ pub fn rename(document: &mut Value, name: &str) {
 }
 
 impl Pack {
-    /// Its documents for all clusters, as a file for `rscaler apply`.
+    /// Returns the pack's documents, which apply to all clusters, as a file for `rscaler apply`.
     pub fn text(&self) -> String {
         self.expanded().split_inclusive('\n').filter(|line| !line.starts_with("x-")).collect()
     }
 
-    /// The same documents, with the counter first.
+    /// Returns the pack's documents, with the counter first.
     pub fn documents(&self) -> Vec<Value> {
         self.members().iter().map(|member| member.document.clone()).collect()
     }
 
-    /// The same documents, with how they are offered.
+    /// Returns the pack's documents, each with the details that are needed to offer it to users.
     pub fn members(&self) -> &[Member] {
         self.members.get_or_init(|| {
             crate::parse(&self.expanded()).unwrap_or_default().iter().map(Member::of).collect()
@@ -193,7 +193,7 @@ impl Pack {
 }
 
 impl Member {
-    /// Its name in its pack.
+    /// The name of this document in its pack.
     pub fn name(&self) -> &str {
         self.document["name"].as_str().unwrap_or_default()
     }

@@ -15,9 +15,9 @@ static LIMIT: AtomicU64 = AtomicU64::new(u64::MAX);
 /// What a connection is for.
 #[derive(Clone, Copy, Debug)]
 pub enum Purpose {
-    /// It leaves the reserve for storage and peers.
+    /// A client's connection. It may not use the descriptors that are reserved for storage and peers.
     Client,
-    /// It also leaves some descriptors for clients, so that an operator can find out what is wrong.
+    /// A connection to a host. It must also leave some descriptors free for clients, so that an operator can find out what is wrong.
     Node,
 }
 
@@ -56,9 +56,9 @@ pub fn check_room() -> io::Result<()> {
 /// Connects to a node as [`TcpStream::connect`] does, but never with a descriptor of the reserve.
 ///
 /// # Errors
-/// That of the last address of `host`.
+/// Returns the error of the last address of `host` that was tried.
 pub async fn connect(host: &str, port: u16) -> io::Result<TcpStream> {
-    // Looking up a name needs descriptors, too.
+    // Check first, because the DNS lookup needs file descriptors, too.
     check_room()?;
     let mut failure = io::Error::new(io::ErrorKind::InvalidInput, "the name has no address");
     for addr in lookup_host((host, port)).await? {

@@ -1,4 +1,4 @@
-//! Settings of TLS clients, by the certificates that they trust.
+//! Builds TLS client configurations that differ in which certificates they trust.
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};

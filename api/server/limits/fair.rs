@@ -1,5 +1,5 @@
-//! Limits how many CPU-intensive operations run at the same time. A caller who starts many of them waits for its own,
-//! not for those of others.
+//! Limits how many CPU-intensive operations run at the same time. Each caller also has a limit, so a caller who starts many operations
+//! waits for its own earlier ones.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};

@@ -25,7 +25,8 @@ pub struct Limits {
     pub streams_per_caller_max: usize,
     /// Maximum number of bytes of large answers that wait to be read, for all callers together.
     pub answers_bytes_max: u64,
-    /// The same per caller. A caller without unread answers may have one of any size.
+    /// Maximum number of bytes of large answers that wait to be read by one caller. A caller without unread answers may have one of any
+    /// size.
     pub answers_bytes_per_caller_max: u64,
     /// Maximum number of bytes of request bodies that are in memory, for all requests together. One client can use at
     /// most half of it. Further requests are refused, and can be sent again a moment later.

@@ -25,7 +25,7 @@ use rscaler_types::Problem;
 
 /// How often tokens are checked for having expired. Changes of tokens and users are checked at once.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// One in this many places is reserved for admins.
+/// One in this many stream slots is reserved for admins.
 const ADMINS_SHARE: usize = 8;
 
 /// The streams that are open at this peer.
@@ -119,7 +119,7 @@ impl Streams {
     }
 
     fn review(&self, handle: &Handle) {
-        // Copied, so that the two locks are never held at the same time.
+        // Copy the permits, so that the two locks are never held at the same time.
         let permits: Vec<(u64, Permit)> = {
             let open = self.open.lock();
             open.streams.iter().map(|(id, stream)| (*id, stream.permit.clone())).collect()

@@ -32,7 +32,7 @@ const LISTED_MAX: usize = 20;
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Person {
     pub(crate) name: String,
-    /// As the provider names them, or why there are none.
+    /// The person's groups as the provider names them, or the reason why there are none.
     pub(crate) groups: Result<Vec<String>, NoGroups>,
 }
 
@@ -94,7 +94,7 @@ impl Claims {
         self.0.get("_claim_names").is_some_and(|names| names.get(name).is_some())
     }
 
-    /// `offers_groups`: whether the provider has a scope `groups`.
+    /// Reads the person's name and groups. `offers_groups` says whether the provider has a scope `groups`.
     pub(super) fn person(&self, provider: &IdentityProvider, offers_groups: bool) -> Result<Person, Error> {
         let names = self.trusted(&provider.user_claim).into_iter().chain(self.0.get("sub"));
         let name = names.filter_map(Value::as_str).find(|name| is_usable_name(name));
@@ -133,7 +133,7 @@ fn is_usable_name(name: &str) -> bool {
     (1..=FederatedLogin::USER_BYTES_MAX).contains(&name.len()) && !name.contains(misleads)
 }
 
-/// Names of claims may be addresses with dots, so the whole name is tried first.
+/// Looks up a claim, which may be nested. The whole name is tried first, because a claim's name may be a URL with dots.
 fn find<'a>(claims: &'a Map<String, Value>, name: &str) -> Option<&'a Value> {
     if let Some(claim) = claims.get(name) {
         return Some(claim);

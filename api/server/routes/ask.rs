@@ -38,7 +38,7 @@ pub(super) async fn ask<T: DeserializeOwned>(
     serde_json::from_slice(&answer).map_err(|error| Problem::internal(&error))
 }
 
-/// Whether the peer reaches out to a host or a cloud for its answer.
+/// Whether the peer must contact a host or a cloud to answer this question.
 fn contacts_others(about: &Subject) -> bool {
     match about {
         Subject::Mbeans(_)
@@ -65,7 +65,7 @@ pub(super) fn peer_name(state: &State, peer: PeerId) -> String {
     state.peer(peer).map_or_else(|| peer.to_string(), |peer| peer.name.clone())
 }
 
-/// Any peer that meets `needs`. One that is cut off from a host or a site is the last choice.
+/// Chooses a peer that meets `needs`. A peer that can't reach some host or site is chosen only if there is no other.
 pub(super) fn peer_with(state: &State, needs: &Needs) -> Option<PeerId> {
     let peers = state.sessions().filter(|(_, session)| meets(session, needs)).map(|(peer, _)| peer);
     peers.min_by_key(|peer| opinions::is_cut_off(state, *peer))

@@ -13,7 +13,7 @@ use super::endpoint::Answer;
 use crate::blocking;
 use rscaler_types::Problem;
 
-/// Smaller answers would save only a packet or two.
+/// Smaller answers are not compressed, because that would save only a packet or two.
 const BYTES_MIN: u64 = 4096;
 
 pub(super) fn accepts_gzip(headers: &HeaderMap) -> bool {
@@ -21,7 +21,8 @@ pub(super) fn accepts_gzip(headers: &HeaderMap) -> bool {
     accepted.is_some_and(|accepted| rscaler_ui::accepts(accepted, "gzip"))
 }
 
-/// Leaves streams as they are, and objects with an ETag, which stands for their exact bytes.
+/// Compresses a large JSON response. Streams stay uncompressed. So do responses with an ETag, because the ETag identifies their exact
+/// bytes.
 pub(super) async fn gzip(response: Response) -> Answer {
     let is_json = response
         .headers()

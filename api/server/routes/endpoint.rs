@@ -53,7 +53,7 @@ pub(crate) struct Endpoint {
     timeout: Option<Duration>,
     /// Whether "too many requests" has status 503 instead of 429.
     avoids_429: bool,
-    /// Whether it is one of Prometheus's queries, which only read, also by POST, and have errors in their own form.
+    /// Whether this is a query of Prometheus's API. Such queries only read, even with POST, and use Prometheus's error format.
     is_of_prometheus: bool,
     handler: Handler,
 }
@@ -90,7 +90,8 @@ impl Endpoint {
                 Right::Terminals => (Role::Operator, Some("terminals")),
                 Right::Secrets => (Role::Admin, Some("secrets")),
             };
-            // `x-role` is the least role that has the right unless it was given or taken away by itself.
+            // `x-role` is the lowest role that has the right by default. The right may also be given or taken away separately from the
+            // role.
             let needs = ExtensionsBuilder::new()
                 .add("x-role", rscaler_types::Role::from(role).as_str())
                 .add("x-where", on.as_str());
@@ -412,14 +413,15 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
     response
 }
 
-/// Checks what the endpoint declares.
+/// Checks that the caller has the right that the endpoint requires.
 async fn authorize(request: &Request, reads: bool) -> Result<(), Problem> {
     let permit = request.permit()?;
     if permit.caller.has(permit.right) {
         return Ok(());
     }
     if !reads && permit.caller.has_somewhere(permit.right) {
-        // Handlers judge by what this peer knows, and a node may have just moved to another cluster.
+        // Catch up with the leader first. Handlers check rights against this peer's state, and a host may have just moved to another
+        // cluster.
         request.ctx.handle().linearize().await?;
     }
     match request.ctx.handle().read(|state| permit.check(state)) {

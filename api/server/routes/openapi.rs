@@ -18,7 +18,7 @@ after one second. Some sentences say \"node\" for a host. A field `readable_NAME
 shows it. With the header `X-Rscaler-Readable: true`, problems are worded that way too, and suggest names in place of a mistyped one. \
 This wording may change in any release.";
 
-// `MachineStep` has replaced it. Clients that were generated from the description have a type of this name.
+// `MachineStep` has replaced this type. It stays, because clients that were generated from the description have a type of this name.
 /// A step on a host that is deployed or removed.
 #[derive(serde::Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -12,7 +12,7 @@ use crate::context::Context;
 const OWN_CODES: [&str; 7] =
     ["conflict", "forbidden", "invalid", "not_found", "stale", "too_many", "version_moved"];
 
-/// Says "host" for "node", and suggests names in place of one that does not exist.
+/// Replaces "node" with "host" in an error, and suggests similar names if an object does not exist.
 pub(super) fn reword(ctx: &Context, caller: &Caller, problem: &mut Problem) {
     if let Some(mistake) = old_wording::query_mistake(&problem.detail) {
         problem.detail = mistake.to_string();
@@ -27,7 +27,7 @@ pub(super) fn reword(ctx: &Context, caller: &Caller, problem: &mut Problem) {
     }
 }
 
-/// Only the first missing object gets a suggestion, because that compares all names of its kind.
+/// Suggests similar names for the first missing object only, because each suggestion compares all names of the object's kind.
 fn suggest_names(ctx: &Context, caller: &Caller, problem: &mut Problem) {
     let field = problem.errors.iter_mut().find(|error| old_wording::missing_object(&error.detail).is_some());
     let detail = field.as_ref().map_or(&problem.detail, |error| &error.detail).clone();
@@ -40,7 +40,7 @@ fn suggest_names(ctx: &Context, caller: &Caller, problem: &mut Problem) {
     }
 }
 
-/// Looks only at the names that the caller could list.
+/// Finds names that are similar to that of the missing object, among the names that the caller may list.
 fn similar_names(ctx: &Context, caller: &Caller, detail: &str) -> Option<String> {
     let (kind, typed) = old_wording::missing_object(detail)?;
     let may_list = if kind.is_of_access() { caller.has(VIEW) } else { caller.has_somewhere(VIEW) };

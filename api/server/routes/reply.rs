@@ -65,7 +65,7 @@ pub(crate) fn located(mut response: Response, location: &str) -> Response {
 
 /// Adds a header `Warning` for each text, in the form that Kubernetes uses.
 pub(crate) fn warning(mut response: Response, texts: &[String]) -> Response {
-    /// Clients and proxies refuse a response with too many headers.
+    /// A response has at most this many warnings, because clients and proxies refuse one with too many headers.
     const WARNINGS_MAX: usize = 10;
     for value in texts
         .iter()
@@ -83,7 +83,7 @@ pub(crate) fn name_list(names: &[Name], named_max: usize) -> String {
     named.join(", ") + &and_more(names.len().saturating_sub(named_max))
 }
 
-/// The end of a list in a sentence that leaves out so many items.
+/// Returns the words that end a shortened list and say how many items were left out.
 pub(crate) fn and_more(left_out: usize) -> String {
     if left_out > 0 { format!(" and {left_out} more") } else { String::new() }
 }

@@ -80,7 +80,7 @@ impl Router {
         Router(all)
     }
 
-    /// Returns the values of the path's parameters, too. The path may end with a slash.
+    /// Finds the endpoint for a method and a path, and the values of the path's parameters. The path may end with a slash.
     fn find(&self, method: &Method, path: &str) -> Option<(&Endpoint, Vec<String>)> {
         let (_, paths) = self.0.iter().find(|(own, _)| own == method)?;
         let found = paths.at(path.strip_suffix('/').unwrap_or(path)).ok()?;

@@ -168,7 +168,7 @@ impl StreamPermit {
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(form.media()));
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-        // Otherwise proxies such as nginx would buffer the response and never pass it on.
+        // Turn off buffering in proxies such as nginx, which would otherwise never pass the response on.
         headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
         response
     }

@@ -45,7 +45,7 @@ pub(super) struct Connection<S> {
     pub(super) address: SocketAddr,
     pub(super) proxies: TrustedProxies,
     pub(super) activity: Arc<ConnectionActivity>,
-    /// Whether its address has too many connections, so that every request gets an error.
+    /// Whether the client's address has too many connections. Every request on this connection then gets an error.
     pub(super) is_crowd: bool,
 }
 

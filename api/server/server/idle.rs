@@ -46,8 +46,7 @@ impl Idle {
         })
     }
 
-    /// The same for the connections of one address. This searches all idle connections, so call it only if the address
-    /// has too many.
+    /// Closes the longest idle connection of one address. This searches all idle connections, so call it only if the address has too many.
     pub(super) fn cut_one_of(&self, address: IpAddr) -> bool {
         let mut waiting = self.0.lock();
         let wanted = network(address);
@@ -178,7 +177,7 @@ impl<B: Body<Data = Bytes> + Unpin> Body for TrackedBody<B> {
                 other => return Poll::Ready(other),
             }
         }
-        // Copied, because a slice of the original would keep all of it in memory.
+        // Copy the piece, because a slice would keep the whole original buffer in memory.
         let piece = Bytes::copy_from_slice(&self.rest[..self.rest.len().min(PIECE_BYTES)]);
         self.rest.advance(piece.len());
         if self.rest.is_empty() {

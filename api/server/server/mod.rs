@@ -71,7 +71,7 @@ impl Server {
         Server { listener, tls, ctx: ctx.into(), proxies: TrustedProxies::default() }
     }
 
-    /// Takes the addresses of clients from these proxies.
+    /// Trusts these proxies to report the addresses of clients.
     #[must_use]
     pub fn behind(self, proxies: TrustedProxies) -> Server {
         Server { proxies, ..self }

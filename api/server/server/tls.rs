@@ -59,11 +59,11 @@ impl From<rustls::Error> for Error {
 /// Who signed a certificate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Issuer {
-    /// Its own key: see [`Certificate::self_signed`].
+    /// The certificate is signed with its own key: see [`Certificate::self_signed`].
     Itself,
     /// The [`Authority`] of a control plane.
     Authority,
-    /// Not rscaler.
+    /// An issuer other than rscaler signed the certificate.
     Other,
 }
 

@@ -20,7 +20,7 @@ use super::ACCEPT_PAUSE;
 use super::connection::Stream;
 use rscaler_types::Problem;
 
-/// Further connections wait in the queue of the operating system.
+/// At most this many connections are served at once. Further ones wait in the queue of the operating system.
 const CONNECTIONS_MAX: usize = 64;
 /// Connections are closed after this time. Clients that ask again open a new one.
 const CONNECTION_MAX: Duration = Duration::from_secs(10);

@@ -9,8 +9,8 @@ use jiff::civil::{Date, date};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, ToSpan, Zoned};
 
-/// How far the search for a day goes. The rarest date is 29 February on a given day of the week, across a century year that
-/// is no leap year, such as 2100.
+/// The search for a matching day covers at most this many years. That is enough for the rarest date: 29 February on a given day of the
+/// week, across a century year that is no leap year, such as 2100.
 const YEARS_MAX: i16 = 40;
 
 /// The name of each field, and what it may look like.

@@ -12,7 +12,7 @@ const NICKNAMES: [(&str, &str); 7] = [
 ];
 const MONTHS: &str = "january february march april may june july august september october november december";
 const WEEKDAYS: &str = "sunday monday tuesday wednesday thursday friday saturday";
-/// Far more than any crontab needs. It bounds the work here; longer texts are refused later.
+/// Longer texts are not rewritten, which bounds the work here. They are refused later, and no real crontab is this long.
 const BYTES_MAX: usize = 1024;
 
 /// A field of a crontab. Its values are cyclic: the first one follows the last one.
@@ -69,7 +69,7 @@ impl Field {
         items.collect::<Vec<_>>().join(",")
     }
 
-    /// `Monday-` becomes `Mon-`, and `thurs` becomes `thu`.
+    /// Shortens the name at the start of `part` to three letters: `Monday-` becomes `Mon-`, and `thurs` becomes `thu`.
     fn shorten(&self, part: &str) -> String {
         let (word, rest) = part.split_at(part.bytes().take_while(u8::is_ascii_alphabetic).count());
         // `friL` and `JUL` are left alone: no name begins with the first, and the second is short.
@@ -89,7 +89,7 @@ impl Field {
         value.filter(|value| *value < end)
     }
 
-    /// The values of a range such as `fri-mon` or `22-4/2`. `None` for any other item.
+    /// Lists the values of a range that wraps around, such as `fri-mon` or `22-4/2`. Returns `None` for any other item.
     fn unwrap_range(&self, item: &str) -> Option<String> {
         let (range, step) = item.split_once('/').unwrap_or((item, "1"));
         let (from, to) = range.split_once('-')?;

@@ -1,6 +1,6 @@
 //! Suggestions for a mistyped word.
 
-/// The most suggestions in one message.
+/// One message has at most this many suggestions.
 const SUGGESTIONS_MAX: usize = 3;
 
 /// Asks whether one of the closest `known` words was meant. `None` if no word is close.

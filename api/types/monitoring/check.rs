@@ -183,7 +183,7 @@ impl Check {
         is_labelled_script && output.is_some_and(|output| Check::is_absent_output(&output.stdout))
     }
 
-    /// Whether such a script has printed the line `# ABSENT`, and nothing but comments.
+    /// Whether a script's output has the line `# ABSENT`, and nothing but comments.
     pub fn is_absent_output(stdout: &[u8]) -> bool {
         let mut lines = stdout.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
         lines.clone().all(|line| line.is_empty() || line.starts_with(b"#"))
@@ -232,7 +232,7 @@ impl PluginAlert {
         Some(PluginAlert { state: state.to_string(), text })
     }
 
-    /// Sorts the worst alert first.
+    /// Returns a sort key that puts the worst alert first.
     pub fn rank(&self) -> Option<usize> {
         ["critical", "warning", "unknown"].iter().position(|state| *state == self.state)
     }

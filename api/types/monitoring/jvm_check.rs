@@ -79,7 +79,7 @@ pub struct HostTest {
 }
 
 impl HostTest {
-    /// The test fails if one of the JVMs has failed.
+    /// Combines the results for the connection and the JVMs. The test fails if one of the JVMs has failed.
     pub fn new(mut connection: ConnectionTest, jvms: Vec<JvmTest>) -> HostTest {
         connection.ok &= jvms.iter().all(|jvm| jvm.ok);
         HostTest { connection, jvms, fingerprint: None }

@@ -49,7 +49,7 @@ pub struct DeleteSamples {
 }
 
 impl DeleteSamples {
-    /// What follows "the samples" in a sentence, such as ``of counter `load1` in cluster `web` ``.
+    /// Describes the selected samples, for use after the words "the samples". An example is ``of counter `load1` in cluster `web` ``.
     pub fn in_words(&self) -> String {
         let former = if self.former { "former " } else { "" };
         let counter = self.counter.as_ref().map(|counter| format!("of counter `{counter}`"));

@@ -45,7 +45,7 @@ impl Token {
         Token { role, terminals, secrets, grants, groups, expires, token: None }
     }
 
-    /// Its role, grants and groups.
+    /// Returns the token's role, grants and groups.
     pub fn rights(&self) -> GivenRights {
         let Token { role, terminals, secrets, grants, groups, .. } = self.clone();
         GivenRights { role, terminals, secrets, grants, groups }

@@ -72,7 +72,8 @@ fn means_host(previous: &str, word: &str, next: &str) -> bool {
     is_named || is_counted || BEFORE_NOUN.contains(&previous)
 }
 
-/// Why a run, a step or a task has failed or waits. It may contain a script's output, so only rscaler's known phrases change.
+/// Rewords the reason why a run, a step or a task has failed or waits. Only rscaler's known phrases change, because the reason may contain
+/// a script's output.
 pub fn reason(stored: &str) -> String {
     let text = match stored.strip_prefix("node `") {
         Some(rest) => format!("host `{rest}"),
@@ -81,7 +82,7 @@ pub fn reason(stored: &str) -> String {
     steps(&replace_phrases(text, &PHRASES)).replace("maintenance window `", "mute `")
 }
 
-/// A text that quotes the summaries of steps.
+/// Rewords a text that quotes the summaries of steps.
 pub fn steps(stored: &str) -> String {
     replace_phrases(stored.to_string(), &STEPS)
 }
@@ -95,7 +96,7 @@ fn replace_phrases(mut text: String, phrases: &[&str]) -> String {
     text
 }
 
-/// The hosts on which a run has started, or whose samples were deleted. All names are in backticks.
+/// Rewords the description of the hosts on which a run has started, or whose samples were deleted. All names in it are in backticks.
 pub fn target(stored: &str) -> String {
     if stored == "nodes `*`" {
         return "all hosts".to_string();
@@ -126,12 +127,12 @@ pub fn summary(action: &Action) -> Option<String> {
     }
 }
 
-/// What a machine waits for, without the words that every refused launch begins with.
+/// Rewords what a machine waits for, and removes the words with which every refused launch begins.
 pub fn machine_wait(stored: &str) -> String {
     reason(NoCapacity::read(stored).map_or(stored, |no_capacity| no_capacity.0))
 }
 
-/// Why a cluster was scaled, in the past tense and with the measured value first.
+/// Rewords the reason why a cluster was scaled, in the past tense and with the measured value first.
 pub fn scaling_reason(stored: &str) -> String {
     let mut text = in_host_words(stored).replace("avg of `", "average `");
     if text.contains(", and the target for each host is ") || text.contains(", which is ") {

@@ -83,7 +83,7 @@ pub struct MadeBackup {
 }
 
 impl MadeBackup {
-    /// Creates one from its fields.
+    /// Creates the record of a backup that was made.
     pub fn new(at: Time, peer: String, location: String, bytes: u64) -> Self {
         MadeBackup { at, peer, location, bytes }
     }
@@ -109,7 +109,7 @@ impl SavedKeyring {
         SavedKeyring { digests: newest.filter_map(|key| keyring.digest(key)).map(hex::encode).collect() }
     }
 
-    /// Whether it has the key with this digest.
+    /// Whether the keyring has the key with this digest.
     pub fn has(&self, digest: [u8; 32]) -> bool {
         self.digests.contains(&hex::encode(digest))
     }

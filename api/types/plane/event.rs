@@ -77,7 +77,7 @@ pub struct AuditLink {
 }
 
 impl Event {
-    /// Whether it belongs to the audit trail, and its hash fits its fields.
+    /// Whether the event belongs to the audit trail, and its hash matches its fields.
     pub fn fits_its_hash(&self) -> bool {
         self.audit.as_ref().is_some_and(|link| self.computed_hash(link).as_ref() == Some(&link.hash))
     }

@@ -31,7 +31,7 @@ pub struct HistoryEntry {
 }
 
 impl HistoryEntry {
-    /// The entry without its `diff`. `None` if the event is not about a change.
+    /// Converts an event to a history entry without its `diff`. Returns `None` if the event is not about a change.
     pub fn of(event: &Event, change: EventId) -> Option<HistoryEntry> {
         let (effect, kind, name) = match &event.kind {
             EventKind::Created(kind, name) => ("created", kind.as_str(), name.as_str()),

@@ -129,34 +129,34 @@ pub enum DiagnosisStatus {
 }
 
 impl DiagnosisFinding {
-    /// Something is in order.
+    /// Creates a finding for a check that has passed.
     pub fn ok(check: &str, message: impl Into<String>) -> Self {
         let check = check.to_string();
         let message = message.into();
         DiagnosisFinding { check, status: DiagnosisStatus::Ok, peer: None, message, advice: None }
     }
 
-    /// Something could not be checked.
+    /// Creates a finding for a check that could not be made.
     pub fn skipped(check: &str, message: impl Into<String>) -> Self {
         DiagnosisFinding { status: DiagnosisStatus::Skipped, ..Self::ok(check, message) }
     }
 
-    /// Something works only in part, or will stop working.
+    /// Creates a finding for something that works only in part, or will stop working.
     pub fn warning(check: &str, message: impl Into<String>, advice: impl Into<String>) -> Self {
         DiagnosisFinding { status: DiagnosisStatus::Warning, ..Self::ok(check, message).advise(advice) }
     }
 
-    /// Something does not work.
+    /// Creates a finding for something that does not work.
     pub fn failed(check: &str, message: impl Into<String>, advice: impl Into<String>) -> Self {
         DiagnosisFinding { status: DiagnosisStatus::Failed, ..Self::ok(check, message).advise(advice) }
     }
 
-    /// Adds what to do.
+    /// Adds advice on what to do.
     pub fn advise(self, advice: impl Into<String>) -> Self {
         DiagnosisFinding { advice: Some(advice.into()), ..self }
     }
 
-    /// Adds the name of the peer that it is about.
+    /// Adds the name of the peer that the finding is about.
     pub fn of(self, peer: &str) -> Self {
         DiagnosisFinding { peer: Some(peer.to_string()), ..self }
     }

@@ -198,7 +198,7 @@ impl fmt::Display for GivenRights {
     }
 }
 
-/// The filter `role` of lists.
+/// Whether these rights pass the filter `role` of a list.
 pub(crate) fn has_role(rights: &rscaler_model::Rights, role: &str) -> bool {
     rights.role().is_some_and(|own| Role::from(own).as_str() == role)
 }

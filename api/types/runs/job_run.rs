@@ -46,7 +46,7 @@ pub struct JobRequest {
 }
 
 impl JobRequest {
-    /// Its hosts, ref, tags and check mode.
+    /// Returns the hosts, ref, tags and check mode that the request has chosen.
     pub fn choices(&self) -> JobChoices {
         let JobRequest { reference, tags, skip_tags, check, nodes, labels, .. } = self.clone();
         let hosts = NodeSelector { cluster: None, names: nodes, labels: labels.0 };
@@ -189,7 +189,7 @@ pub struct JobState {
 }
 
 impl JobState {
-    /// Joins its parts.
+    /// Creates the state of a job, without an `outcome`.
     pub fn new(
         name: Name,
         open_runs: Vec<u64>,

@@ -29,7 +29,7 @@ pub(super) fn origin_of_script<'a>(editions: &'a [Edition], document: &Value) ->
     for counter in editions.iter().flat_map(|edition| &edition.documents) {
         let Some(script) = counter["script"].as_str() else { continue };
         let lacking = script.lines().filter(|line| !own.contains(line)).count();
-        // The scripts of servers share two thirds of their lines, so the bar has to be well above that.
+        // Require seven eighths of the lines to match, because the scripts of different servers already share two thirds of their lines.
         if lacking * 8 < script.lines().count() {
             similar.push((lacking, counter["name"].as_str()?));
         }
@@ -88,7 +88,7 @@ fn fixed_script(editions: &[Edition], script: &Value) -> Option<String> {
 
 fn fixed_step(editions: &[Edition], member: Option<&str>, step: &Value) -> Option<Value> {
     let shipped = editions.iter().rev().flat_map(|edition| &edition.documents);
-    // Several triggers may have had the same step.
+    // If several shipped triggers had this step, prefer the trigger that the copy was made from.
     let trigger = shipped
         .filter(|document| steps_of(document).contains(step))
         .min_by_key(|document| document["name"].as_str() != member)?;

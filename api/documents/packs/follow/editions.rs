@@ -8,14 +8,14 @@ use serde_json::Value;
 
 use crate::packs::{self, Pack, VERSION};
 
-/// Recorded from the releases, the oldest first, and never edited.
+/// The documents that earlier releases shipped, oldest first. They were recorded from those releases and must never be edited.
 pub(super) const RECORDED: &[(&str, &str)] = &[
     ("0.2.0", include_str!("0.2.0.jsonl")),
     ("0.3.0", include_str!("0.3.0.jsonl")),
     ("0.4.0", include_str!("0.4.0.jsonl")),
 ];
 
-/// The recorded editions, and then today's.
+/// All editions: those of earlier releases, followed by that of this release.
 pub(super) static EDITIONS: LazyLock<Vec<Edition>> = LazyLock::new(|| {
     let mut editions = Vec::new();
     for (version, text) in RECORDED {
@@ -36,7 +36,7 @@ impl Edition {
         Edition { version, documents: documents.filter_map(|document| normalized(&document)).collect() }
     }
 
-    /// Whether its objects got no reference to their pack.
+    /// Whether this release created its objects as copies, without a reference to their pack.
     pub(super) fn was_copied(&self) -> bool {
         ["0.2.0", "0.3.0"].contains(&self.version)
     }
@@ -48,7 +48,7 @@ impl Edition {
         Some(document)
     }
 
-    /// Its version of a document of another edition.
+    /// Returns this edition's version of a document from another edition.
     pub(super) fn counterpart(&self, document: &Value) -> Option<&Value> {
         self.find(document["kind"].as_str()?, document["name"].as_str()?)
     }

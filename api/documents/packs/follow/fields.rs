@@ -1,4 +1,4 @@
-//! Splits a document into the parts that follow a pack one by one.
+//! Splits a document into fields, so that each field can be compared with the pack and updated separately.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,7 @@ pub(super) enum Field {
         map: String,
         key: String,
     },
-    /// The steps that have come from the pack. All others stay where they are.
+    /// The steps that came from the pack. An update leaves all other steps in place.
     Steps,
 }
 
@@ -106,19 +106,19 @@ pub(super) fn titles_of_steps(document: &Value) -> impl Iterator<Item = &str> {
     steps_of(document).iter().filter_map(title)
 }
 
-/// Whether a trigger does more than its pack has set up.
+/// Whether a trigger has steps that did not come from its pack.
 pub(super) fn has_further_steps(document: &Value, titles: &Titles) -> bool {
     !document["job"].is_null()
         || steps_of(document).iter().any(|step| !is_of_pack(step, titles) && !is_thread_dump(step))
 }
 
 fn is_of_pack(step: &Value, titles: &Titles) -> bool {
-    // A person may have put lines above the title.
+    // Search all lines, because a user may have added lines above the title.
     let mut lines = step["script"].as_str().unwrap_or_default().lines();
     step["evidence"] == true && lines.any(|line| titles.contains(line))
 }
 
-/// Such a step only names an action, which follows the pack by itself.
+/// Whether a step takes a thread dump. Such a step only names an action, and that action is updated from the pack separately.
 fn is_thread_dump(step: &Value) -> bool {
     step["evidence"] == true && step["action"].as_str().is_some_and(|name| name.contains("-thread-dump"))
 }

@@ -51,7 +51,7 @@ pub fn names_a_pack(object: &Object) -> bool {
         || has_script_of_pack(object)
 }
 
-/// Whether the object has all that this release ships. This is much quicker than [`compare`].
+/// Whether the object has all changes that this release ships for it. This is much quicker than [`compare`].
 pub fn is_current(object: &Object) -> bool {
     let reference = object.meta.labels.get(REFERENCE).and_then(|text| Reference::parse(text));
     reference.is_some_and(|reference| reference.version == VERSION)
@@ -135,23 +135,23 @@ fn update_document(editions: &[Edition], document: &Value) -> Option<Value> {
     compared.update
 }
 
-/// A document beside all versions of it that its pack has shipped.
+/// A document together with all versions of it that its pack has shipped.
 struct Lineage<'a> {
     pack: &'static str,
-    /// Its name in the pack.
+    /// The name of the document in its pack.
     member: &'a str,
     has_reference: bool,
     has_job: bool,
     titles: Titles,
     own: Fields,
-    /// Ordered by age, and never empty. The last one is today's.
+    /// The shipped versions, oldest first. The list is never empty, and the last version is that of this release.
     versions: Vec<(&'a Edition, Fields)>,
     /// The position in `versions` of the one that the document was made from, or last updated to.
     base: usize,
 }
 
 impl<'a> Lineage<'a> {
-    /// `None` if the document is of no shipped pack.
+    /// Finds the shipped versions of a document. Returns `None` if the document belongs to no shipped pack.
     fn of(editions: &'a [Edition], document: &'a Value) -> Option<Lineage<'a>> {
         let kind = document["kind"].as_str()?;
         let name = document["name"].as_str()?;
@@ -166,7 +166,7 @@ impl<'a> Lineage<'a> {
             .filter_map(|edition| Some((edition, edition.document(kind, member, name)?)))
             .collect();
         let (_, newest) = shipped.last()?;
-        // Somebody has made it a counter of another type, or a trigger without an expression.
+        // The document no longer belongs to the pack if a user has changed the counter's type, or has removed the trigger's expression.
         if document["type"] != newest["type"] || document["expr"].is_null() != newest["expr"].is_null() {
             return None;
         }
@@ -214,7 +214,7 @@ impl<'a> Lineage<'a> {
     }
 }
 
-/// `editions` are ordered by age, and the last one is today's.
+/// Compares a document with its pack. `editions` must be ordered oldest first, and end with that of this release.
 fn compare_document(editions: &[Edition], document: &Value, edits: Option<PackEdits>) -> Option<PackObject> {
     let kind = document["kind"].as_str()?;
     let name = document["name"].as_str()?;
@@ -254,12 +254,12 @@ fn compare_document(editions: &[Edition], document: &Value, edits: Option<PackEd
     })
 }
 
-/// The fields that the pack has changed, and the object has not.
+/// The fields that the pack has changed, but whose new values the object does not have yet.
 #[derive(Default)]
 struct Merge {
-    /// Nobody has edited them.
+    /// The fields that nobody has edited in the object.
     outdated: Vec<Field>,
-    /// A person has edited them.
+    /// The fields that a user has edited in the object, too.
     conflicts: Vec<Field>,
 }
 

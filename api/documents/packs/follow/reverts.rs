@@ -1,4 +1,4 @@
-//! Finds the fixes of a pack that a document takes back, as an old file in Git does after `rscaler packs update`.
+//! Finds the pack fixes that applying a document would undo. This happens if an old file from Git is applied after `rscaler packs update`.
 
 use rscaler_model::{Name, Object};
 use serde_json::Value;
@@ -7,8 +7,8 @@ use super::editions::{self, EDITIONS, Edition};
 use super::fields::Field;
 use super::{Lineage, copies, is_current, names_a_pack};
 
-/// The JSON pointers of the fields in which `stored` has a fix of its pack that `replacement` lacks. A new edit of a fixed
-/// value takes nothing back.
+/// Returns the JSON pointers of the fields in which `stored` has a fix of its pack that `replacement` lacks. A new edit of the fixed value
+/// does not count as undoing the fix.
 pub fn reverted_fields(name: &Name, stored: &Object, replacement: &Object) -> Vec<String> {
     if !names_a_pack(stored) || is_current(replacement) {
         return Vec::new();

@@ -22,7 +22,7 @@ use rscaler_access::{Access, On};
 use rscaler_types::Problem;
 use rscaler_types::{FabricTasks, FileVersion, List, ListedTasks, Subject, sha256_hex};
 
-/// How long a peer may take to parse a script. The first one also has to prepare its parser.
+/// How long a peer may take to parse a script. For its first script, the peer also has to prepare the parser.
 const LISTING_MAX: Duration = Duration::from_secs(15);
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -157,7 +157,7 @@ async fn content(request: Request) -> Answer {
         _ => Err(missing(Kind::File, &name)),
     })?;
     let mut response = found.to_vec().into_response();
-    // A browser must never run the content, whatever it is.
+    // Set headers that keep a browser from running the content as a page or a script.
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
     headers.insert(header::CONTENT_DISPOSITION, HeaderValue::from_static("attachment"));

@@ -3,7 +3,7 @@
 use std::io::{self, Read};
 use std::path::Path;
 
-/// How much of a file is looked at.
+/// Only this many bytes at the start of a file are examined.
 const START_BYTES: u64 = 16 << 10;
 /// Files below these directories are parts of something larger, such as an Ansible role or a Puppet module.
 const PARTS: [&str; 7] =

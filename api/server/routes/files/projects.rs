@@ -159,7 +159,7 @@ async fn content(request: Request) -> Answer {
         None => pieces.concat(),
     };
     let mut response = reply::text("application/octet-stream", content)?;
-    // A browser must never run the content, whatever it is.
+    // Send the content as a download, so that a browser never runs it.
     response.headers_mut().insert(header::CONTENT_DISPOSITION, HeaderValue::from_static("attachment"));
     Ok(response)
 }
@@ -224,7 +224,7 @@ async fn add_piece(mut request: Request) -> Answer {
     reply::no_content()
 }
 
-/// What the control plane has of an archive that a client names by its pieces.
+/// Says whether the control plane has all pieces of an archive that a client has listed.
 pub(crate) enum Archive {
     /// All pieces are stored, and they form a valid archive with this many files and bytes.
     Stored { pieces: Vec<Digest>, files: u32, bytes: u64 },

@@ -1,4 +1,4 @@
-//! Counters that are read once for a cluster, and fail there.
+//! Lists the failing counters among those that are read once for a whole cluster.
 
 use rscaler_model::Kind;
 

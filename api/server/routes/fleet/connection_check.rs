@@ -19,7 +19,7 @@ use rscaler_types::{
 
 /// How long the steps over SSH may take.
 const LIMIT_MS: u32 = 20_000;
-/// How long the JVMs may take. They are read in parallel.
+/// How long the tests of the JVMs may take. They run in parallel.
 const JVM_LIMIT_MS: u32 = 15_000;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {

@@ -63,7 +63,7 @@ async fn try_counter(mut request: Request) -> Answer {
     reply::ok(&ask::<CounterTrial>(&request, worker, Subject::CounterTrial(question), LIMIT).await?)
 }
 
-/// The counter to try, which the caller could save.
+/// Returns the counter to try. The caller must have the right to save it.
 fn definition(request: &Request, asked: &TryCounter) -> Result<(Name, rscaler_model::Counter), Problem> {
     let (name, counter) = match (&asked.counter, &asked.name) {
         (Some(document), None) => {

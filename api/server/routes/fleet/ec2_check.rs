@@ -44,7 +44,7 @@ pub(crate) async fn on_each_peer(request: &Request, profile: &Name) -> Result<Ec
     Ok(Ec2Check { ok: findings.iter().all(|finding| finding.ok), findings })
 }
 
-/// The findings of all peers, each one once. Those that not all peers have begin with the names of the peers that do.
+/// Merges the findings of all peers and removes duplicates. If only some peers report a finding, it begins with their names.
 fn merge(answers: Vec<(String, Ec2Checked)>) -> Vec<Ec2Finding> {
     let mut merged: Vec<(Ec2Finding, Vec<&str>)> = Vec::new();
     let mut answered = Vec::new();

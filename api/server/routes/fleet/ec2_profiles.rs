@@ -109,7 +109,7 @@ fn profile(request: &Request) -> Result<Name, Problem> {
     if exists { Ok(name) } else { Err(missing(Kind::Ec2Profile, &name)) }
 }
 
-/// Lets a peer that was built with the SDK answer.
+/// Sends the question to a peer that was built with the AWS SDK.
 async fn ask_cloud<T: serde::de::DeserializeOwned>(request: &Request, about: Subject) -> Result<T, Problem> {
     profile(request)?;
     let needs = Needs::from([Capabilities::EC2.to_string()]);

@@ -40,7 +40,8 @@ async fn accept(mut request: Request) -> Answer {
     let AcceptMissing { hosts } = request.json().await?;
     let hosts: BTreeSet<Name> = hosts.into_iter().collect();
     let handle = request.ctx.handle();
-    // The inventory may be whole again, and this peer may not know yet. Without a leader, the change fails anyway.
+    // Catch up with the leader first, because the missing hosts may be back in the inventory. An error is ignored, because the change
+    // fails anyway without a leader.
     let _ = handle.linearize().await;
     let mut changes = handle.read(|state| deletions(state, &cluster, &hosts))?;
     request.authorize(&mut changes)?;

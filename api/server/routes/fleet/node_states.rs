@@ -54,7 +54,7 @@ async fn states(request: Request) -> Answer {
             .cloned()
             .collect()
     });
-    // Locks the state for each node separately, because the state cannot change while it is locked.
+    // Lock the state separately for each host, because no log entry can be applied while it is locked.
     let items =
         names.into_iter().filter_map(|name| request.ctx.handle().read(|state| host_status(state, name)));
     reply::page(items.collect(), limit, |last| last.node.to_string())
@@ -120,8 +120,8 @@ fn plugin_alerts(state: &State, node: &Name) -> Vec<(Name, PluginAlert)> {
     alerts
 }
 
-/// Whether anything was read within three intervals. If no peer reads the node, there are no failures either. A node without
-/// checks is judged by the samples that are pushed for it.
+/// Whether any counter of the host was read within three intervals. Failures alone can't show this, because a host that no peer reads has
+/// none. A host without checks is judged by the samples that are pushed for it.
 fn is_read(state: &State, name: &Name, checks: &[&CheckStatus]) -> bool {
     let Some(node) = state.node(name) else { return false };
     let counters = || {
@@ -144,8 +144,8 @@ fn has_found_nothing(state: &State, counter: &Name, status: &CheckStatus) -> boo
     state.counter(counter).is_some_and(|definition| rscaler_types::Check::says_absent(definition, status))
 }
 
-/// When a counter with labels was last read, if its readings have failed since. The first failure has ended all its series
-/// but `up` and the like.
+/// Returns the time of the last successful reading of a counter with labels that now fails. The time can be found because the first
+/// failure has marked all its series as stale, except status series such as `up`.
 fn last_good_reading(state: &State, counter: &Name, node: &Name) -> Option<Timestamp> {
     let definition = state
         .counter(counter)
@@ -155,7 +155,7 @@ fn last_good_reading(state: &State, counter: &Name, node: &Name) -> Option<Times
     let some = all.iter().step_by(all.len().div_ceil(SERIES_EXAMINED).max(1));
     let ends = some.filter_map(|id| store.latest(*id).map(|(at, value)| (at, value, *id)));
     let (ended, _, id) = ends.filter(|(_, value, _)| is_stale(*value)).max_by_key(|(at, ..)| *at)?;
-    // Only recent samples are at hand without a read from the disk.
+    // Look only at the recent samples, because older ones would have to be read from the disk.
     let last = store.window(id, i64::MIN, ended).pop().map(|(at, _)| Timestamp(at));
     Some(last.unwrap_or(Timestamp(ended) - definition.interval))
 }

@@ -95,7 +95,7 @@ async fn set_host_keys(mut request: Request) -> Answer {
     }
 }
 
-/// The type and the key, without the comment.
+/// Returns the type and the key of a public key line, without its comment.
 fn public_key(text: &str) -> Option<String> {
     let mut words = text.split_whitespace();
     let kind = words.next()?;
@@ -188,7 +188,7 @@ pub(crate) fn newest_sample(state: &State, counter: &Name, node: &Name) -> Optio
     newest.map(|(at, _)| Timestamp(at)).max()
 }
 
-/// A node may have thousands of series with labels, so only some are looked at.
+/// Returns the time of the newest sample of a counter with labels. Only some series are examined, because a host may have thousands.
 fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) -> Option<Timestamp> {
     const TARGETS_MAX: usize = 256;
     let place = Arc::clone(node.as_arc());
@@ -198,7 +198,7 @@ fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) 
     let targets = store
         .targets_from(&first)
         .take_while(|target| target.place == first.place && target.counter == first.counter);
-    // An agent may send no `up`, and any of its series may have ended.
+    // For samples from an agent, also examine a spread of other series. The agent may send no `up`, and any single series may have ended.
     let sent = if is_sent { store.of_counter_on(&first.counter, &first.place) } else { Vec::new() };
     let spread = sent.iter().rev().step_by(sent.len().div_ceil(SERIES_EXAMINED * 2).max(1)).copied();
     targets

@@ -7,7 +7,8 @@ use rscaler_types::HostPlacement;
 
 const SHOWN_MAX: usize = 1000;
 
-/// Empty if the cluster has no balancers. Hosts that are not simply healthy and in service come first.
+/// Returns the load balancer status of each host, or nothing if the cluster has no balancers. Hosts that are healthy and in service come
+/// last.
 pub(super) fn of_cluster(state: &State, cluster: &Name) -> Vec<HostPlacement> {
     let service = state.service_of(cluster);
     let has_balancers = !service.balancers.is_empty()

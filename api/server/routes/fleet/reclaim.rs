@@ -15,7 +15,7 @@ use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 
-/// How often a request waits a few seconds for the providers.
+/// A request waits for the providers at most this many times, for a few seconds each.
 const WAITS_MAX: usize = 2;
 
 pub(super) fn endpoint() -> Endpoint {
@@ -60,7 +60,7 @@ async fn reclaim(mut request: Request) -> Answer {
     reply::ok(&answer)
 }
 
-/// Gives the providers some time. The machines of a slower one are taken when it answers.
+/// Waits a short time for the providers to answer. The machines of a slower provider are reclaimed later, when it answers.
 async fn await_answers(request: &Request) {
     for _ in 0..WAITS_MAX {
         if request.ctx.wait_for(|state| is_no_answer_pending(state).then_some(())).await.is_some() {

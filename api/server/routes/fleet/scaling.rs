@@ -30,7 +30,7 @@ use rscaler_types::{
 /// How long the answer to a change waits for the planner.
 const PLANNING_WAIT: Duration = Duration::from_secs(1);
 const ABSENT_SHOWN_MAX: usize = 100;
-/// The most hosts of a pool that one check logs in to. Each takes two steps of its run.
+/// One check logs in to at most this many hosts of a pool, because each host adds two steps to the run.
 const CHECKED_MAX: usize = 32;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -185,13 +185,13 @@ async fn planned(handle: &Handle, cluster: &Name) {
     }
 }
 
-/// What the task of a machine says that it waits for, or else the step of its run that is not finished.
+/// Returns what a machine waits for: the reason that its task reports, or else the unfinished step of its run.
 fn waiting(state: &State, node: &Name, machine: &rscaler_model::Machine) -> Option<MachineWait> {
     if let Some(waiting) = state.machine_facts(node).and_then(|facts| facts.waiting.as_ref()) {
         return Some(MachineWait { reason: waiting.reason.clone(), since: waiting.since.into() });
     }
     let run = state.run(machine.run?)?;
-    // Steps with a target run on other nodes.
+    // In a scaling run, any task counts for this machine, because steps with a target run on other hosts.
     let is_of_one = matches!(run.cause, Cause::Scaling { .. });
     let mut tasks = state.tasks_of(run.id).into_iter().filter_map(|id| state.task(id));
     let task =
@@ -313,14 +313,14 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
     let is_steady = size.coming == 0 && leaving == 0 && size.staying() >= row.desired;
     let is_warned = observed.is_warm() && shown.rules.iter().any(|rule| rule.no_data);
     if is_steady && is_warned && matches!(verdict.held, Some(scale::Held::NoData(_))) {
-        // The warning that follows gives the reason.
+        // Give no reason here, because a warning already gives it.
         shown.explanation = "It keeps its size.".to_string();
     }
     let is_blind = state.silent_node(cluster).is_some()
         || observed.service.is_all_unhealthy
         || observed.service.balancing_failure.is_some();
     if is_steady && is_blind && verdict.held == Some(scale::Held::Fixed) {
-        // The warning that follows gives the reason.
+        // Give no reason here, because a warning already gives it.
         shown.explanation = "It keeps its size.".to_string();
     }
     let is_held_back = observed
@@ -329,7 +329,7 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
         .iter()
         .any(|reason| reason.kind.is_degraded() || reason.kind == ReasonKind::KeptForWorse);
     if is_steady && is_held_back && verdict.held.is_none() {
-        // The planner's reasons follow.
+        // Give no reason here, because the planner's reasons are shown after this sentence.
         shown.explanation = format!("It should have {} in good health.", nodes(row.desired));
     }
     shown.held_until = row.hold.map(|(_, until)| until.into());

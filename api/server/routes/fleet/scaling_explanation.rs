@@ -1,4 +1,4 @@
-//! What a cluster with a scaling policy does now, in a sentence.
+//! Explains in one sentence what a cluster with a scaling policy is doing.
 
 use std::cmp::Ordering;
 

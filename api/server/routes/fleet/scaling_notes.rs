@@ -69,7 +69,8 @@ fn setter(policy: &ScalingPolicy, field: &str, value: u32) -> String {
     cron.map_or("A schedule".to_string(), |cron| format!("The schedule `{cron}`"))
 }
 
-/// Whether the new machines of a cluster get what a run has done, if a person may wonder about that.
+/// Returns a note that says whether the cluster's new machines will get the changes of this run. It is `None` if the run needs no such
+/// note.
 pub(crate) fn for_new_machines(state: &State, run: &Run) -> Option<String> {
     let released = run
         .scope
@@ -126,7 +127,8 @@ pub(crate) fn for_new_machines(state: &State, run: &Run) -> Option<String> {
     ))
 }
 
-/// A release for only some hosts does not count for new ones. An automatic rollback leaves out hosts on purpose.
+/// Warns that new hosts will not get a release that ran on only some hosts. Rollbacks get no warning, because an automatic rollback leaves
+/// out hosts on purpose.
 fn partial_release(state: &State, run: &Run, cluster: &Name) -> Option<String> {
     let job = &run.job.as_ref().filter(|job| job.choices.narrows() && job.choices.source.is_none())?.name;
     let remembered = state.releases_of(cluster).iter().find(|release| release.job == *job);

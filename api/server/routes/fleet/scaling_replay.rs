@@ -1,4 +1,5 @@
-//! Finds out what a scaling policy would have done, from stored samples. It always looks at the same times, whatever the range is.
+//! Finds out what a scaling policy would have done, from stored samples. The times of the simulated evaluations do not depend on the
+//! requested range.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,7 +32,7 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(50);
 const STEP_MS: i64 = 10_000;
 /// The length of the time range that is read at once: one day.
 const PART_MS: i64 = 8640 * STEP_MS;
-/// The most values of all rules: a year of three rules.
+/// A replay holds at most this many values of all rules together. This is enough for a year with three rules.
 const VALUES_MAX: usize = 10_000_000;
 const HOUR_MS: i64 = 3_600_000;
 /// How many sizes are returned at most.
@@ -43,7 +44,7 @@ type Values = BTreeMap<i64, f64>;
 /// What is known of a cluster's past.
 struct History {
     policy: ScalingPolicy,
-    /// The number of its nodes now.
+    /// The number of hosts that the cluster has now.
     present: u32,
     /// The present hosts and those that the cluster had during the replayed time, as their series name them.
     nodes: Vec<String>,
@@ -62,12 +63,12 @@ struct Track {
     values: Vec<(i64, f64)>,
     /// The time between the samples.
     interval: Duration,
-    /// Whether a value of the whole cluster is a total that a target has to divide.
+    /// Whether the values for the whole cluster are totals, which a target rule must divide among the hosts.
     has_totals: bool,
 }
 
 impl Track {
-    /// A sample counts until it is too old, as it does for the policy. A rollup stands for up to an hour.
+    /// Returns the value at a time. A sample stays valid until it is too old, as in the real policy. A rollup covers up to an hour.
     fn at(&self, at: i64, raw_since: Timestamp) -> Option<f64> {
         let (taken, value) = self.values[..self.values.partition_point(|(taken, _)| *taken <= at)].last()?;
         let is_rollup = *taken < raw_since.0 && at - taken < HOUR_MS;
@@ -174,8 +175,8 @@ impl Reader<'_> {
         Ok(rows.into_iter().flat_map(|row| row.points).filter(|(at, _)| *at >= self.from).collect())
     }
 
-    /// Series are read at different times, so they are added up over whole intervals. One that has just missed an interval
-    /// has its share of the sum, as for the policy.
+    /// Adds up the series of a counter over whole intervals, because they are read at different times. A series that has just missed an
+    /// interval still contributes to the sum, as in the real policy.
     async fn sums(
         &self,
         counter: &str,
@@ -276,7 +277,7 @@ pub(crate) async fn test(mut request: Request) -> Answer {
     )
 }
 
-/// `None` if there are no samples.
+/// Replays a policy on stored samples. Returns `None` if there are no samples.
 pub(super) async fn replay(
     request: &Request,
     name: Name,
@@ -301,7 +302,7 @@ pub(super) async fn replay(
                 Some(text) => reader.expression(&history, rule, text, measure.aggregate).await?,
                 None => reader.counter(&history, rule, measure).await?,
             };
-            // Samples do not show which nodes were in service. So what was recorded for the whole cluster is better.
+            // Prefer the values that were recorded for the whole cluster, because the samples do not show which hosts were in service.
             let recorded =
                 request.ctx.handle().read(|state| recorded_measure(state, &policy.cluster, measure));
             if let Some((instance, since)) = recorded {
@@ -328,7 +329,7 @@ fn simulate(name: Name, history: &History, to: Timestamp) -> Option<ScalingTest>
     simulation.set_bounds(&last_schedules(policy, Timestamp(first)));
     let mut schedules: Vec<_> =
         calendars(policy).map(|(rule, calendar)| (rule, next_time(&calendar, first), calendar)).collect();
-    // Few enough sizes to draw them.
+    // Choose a step that leaves few enough sizes to draw in a graph.
     let each = ((last - first) / STEP_MS / SIZES_MAX + 1) * STEP_MS;
     let mut sizes: Vec<TestedSize> = Vec::new();
     for at in (first..=last).step_by(STEP_MS as usize) {

@@ -17,7 +17,7 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
 
-/// A reading counts for three intervals, and at least this long.
+/// A reading counts as fresh for three intervals, and at least for this long.
 const FRESH_MIN: Duration = Duration::from_secs(90);
 const SAMPLES_DELAY_MAX: Duration = Duration::from_secs(10);
 
@@ -50,7 +50,7 @@ async fn list(request: Request) -> Answer {
             .collect()
     });
     let mut items = Vec::new();
-    // Locks the state for each host separately, because the state cannot change while it is locked.
+    // Lock the state separately for each host, because no log entry can be applied while it is locked.
     for name in names {
         let mut own = request.ctx.handle().read(|state| of_host(state, &name));
         own.sort_by_cached_key(key);
@@ -143,7 +143,7 @@ impl Reading<'_> {
     fn services(&self) -> Vec<ServiceStatus> {
         let Host { state, name, .. } = self.host;
         let mut all = self.service_statuses();
-        // A sample has the time at which its reading began.
+        // The newest sample shows when the last reading began. Without a sample, use the time of the check.
         let is_absent = self.check.is_some_and(|check| Check::says_absent(self.definition, check));
         let newest = if is_absent { None } else { newest_sample(state, self.counter, name) };
         let read_at = newest.or(self.check.map(|check| check.last));
@@ -198,7 +198,7 @@ impl Reading<'_> {
     fn stale_reason(&self) -> Option<String> {
         let Host { state, name, .. } = self.host;
         let check = self.check?;
-        // The JVMs of a host fail one by one, and each says why.
+        // Don't apply the counter's failure to all JVMs of the host, because each JVM fails separately and has its own reason.
         let is_by_jvm = self.pack == NamedServer::JVM && !causes::fails_with_host(state, name, self.counter);
         if let Some((_, why)) = check.failure.as_ref().filter(|(kind, _)| !kind.has_samples() && !is_by_jvm) {
             return Some(why.clone());
@@ -238,7 +238,7 @@ impl Reading<'_> {
         keys.any(|key| servers::of_series(key.parts()) == Some(server))
     }
 
-    /// For a pack that names no servers. `None` if the host does not have its service.
+    /// Returns the host's status for a pack that does not list single servers. It is `None` if the host does not run the pack's service.
     fn of_whole_host(&self, stale_reason: Option<String>) -> Option<ServiceStatus> {
         let service = |state, reason| ServiceStatus { reason, ..self.host.service(self.pack, None, state) };
         let Some(check) = self.check else { return Some(service(ServiceState::Pending, None)) };

@@ -168,7 +168,7 @@ pub(crate) async fn issue(
     Ok(Issued { text, caller, expires })
 }
 
-/// The deletion of expired logins, and of those with the same user or base token as `labels` that exceed the limit.
+/// Returns the changes that delete expired logins, and the logins beyond the limit that have the same user or base token as `labels`.
 fn to_clear(state: &State, labels: &BTreeMap<String, String>) -> Vec<Change> {
     let now = state.clock().expiry;
     let mut cleared = Vec::new();

@@ -24,9 +24,9 @@ use rscaler_access::caller::{LOGIN_LABEL, PASSWORD_LABEL};
 use rscaler_types::Problem;
 use rscaler_types::{LoginProvider, LoginProviders, ProviderAnswer, Redirect};
 
-/// The cookie of a login that has begun: `PROVIDER/RANDOM`.
+/// This cookie identifies a login that is in progress. Its value is `PROVIDER/RANDOM`.
 const COOKIE: &str = "rscaler_login";
-/// How long a person may take at the provider.
+/// How long a person may take to log in at the provider.
 const LIFE: Duration = Duration::from_secs(15 * 60);
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -148,7 +148,8 @@ fn find(ctx: &Context, name: &Name) -> Result<(IdentityProvider, String), Proble
     found.ok_or_else(|| missing(Kind::IdentityProvider, name))
 }
 
-/// The provider decides whether it sends browsers to the address in `Origin`.
+/// Builds a login attempt whose callback URL comes from the header `Origin`. The header is not checked here, because the provider decides
+/// to which URLs it redirects.
 fn attempt<'a>(
     request: &Request,
     provider: &'a IdentityProvider,

@@ -146,7 +146,7 @@ fn ended() -> Problem {
     Problem::unauthenticated("the session has ended: log in again")
 }
 
-/// The rights of a token, for a new token that stops working together with it.
+/// Returns the rights for a new token that is derived from this one. The new token stops working when this one does.
 pub(crate) fn same_rights(state: &State, name: &Name) -> Option<Basis> {
     let object = state.object(Kind::Token, name)?;
     let Spec::Token(token) = &object.spec else { return None };

@@ -10,8 +10,8 @@ use rscaler_types::FieldError;
 
 use super::is_upgraded;
 
-/// Changes what is to be stored as an upgrade would. Returns a warning if it has changed anything, or if the result lacks a fix
-/// that the stored object has.
+/// Applies a pack's automatic update to an object that is about to be stored. Returns a warning if the update has changed anything, or if
+/// the result lacks a fix that the stored object has.
 pub(crate) fn admit(state: &State, change: &mut Change) -> Result<Option<String>, FieldError> {
     let updated = automatic_update(state, change);
     let Change::Put { name, spec, labels, description, .. } = change else { return Ok(None) };
@@ -104,7 +104,8 @@ fn field_list(pointers: &[String]) -> String {
     names.join(", ")
 }
 
-/// Like [`admit`], for what an undo brings back. An undo of the pack's own update would then do nothing, so it pins the object.
+/// Like [`admit`], but for an object that an undo restores. If the pack's own update is being undone, the object is pinned instead,
+/// because updating it again would cancel the undo.
 pub(crate) fn admit_undo(state: &State, change: &mut Change) -> Option<String> {
     let updated = automatic_update(state, change)?;
     let Change::Put { name, spec, labels, description, .. } = change else { return None };

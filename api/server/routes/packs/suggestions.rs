@@ -70,7 +70,7 @@ fn peers(state: &State) -> Suggestion {
 struct Suggester<'a> {
     state: &'a State,
     cluster: &'a Name,
-    /// Whether new counters are for all clusters, also later ones.
+    /// Whether new counters cover all clusters, including those that are created later.
     covers_all: bool,
     /// Whether the caller is an admin, which allows new triggers to cover all clusters.
     is_admin: bool,
@@ -100,7 +100,8 @@ impl Suggester<'_> {
         }
     }
 
-    /// A pack is present if its counter is. Then people may have edited or deleted the rest.
+    /// Returns the suggestion for a pack. The pack counts as installed if its counter covers the cluster. Its other objects are then not
+    /// offered again, because users may have edited or deleted them.
     fn pack(&self, pack: &Pack) -> Suggestion {
         let mut counters = self.specs_of_pack(pack, Kind::Counter);
         let counter = counters
@@ -126,7 +127,7 @@ impl Suggester<'_> {
         match Kind::meant_by(document["kind"].as_str()?)? {
             Kind::Counter => self.place_counter(&id, &mut document),
             Kind::Trigger => {
-                // A trigger reads no host, so one set can serve all clusters, whichever of them have the counter.
+                // Triggers do not contact hosts, so one set of them can cover all clusters, even if only some have the counter.
                 self.place_trigger(&id, &mut document, self.is_admin)?;
             }
             kind => {
@@ -147,7 +148,7 @@ impl Suggester<'_> {
         Some(document)
     }
 
-    /// Nothing for a cluster without JVMs.
+    /// Returns the suggestions for JVMs. There are none for a cluster without JVMs.
     fn jvm(&self) -> Vec<Suggestion> {
         let mut nodes = self.state.nodes_of(self.cluster).filter_map(|name| self.state.node(name));
         if nodes.all(|node| node.jvms.is_empty()) {
@@ -160,7 +161,7 @@ impl Suggester<'_> {
             .collect()
     }
 
-    /// The triggers that were made from an offer, each with whether it watches the cluster.
+    /// Returns the triggers that were created from a suggestion, each with whether it watches the cluster.
     fn made_of(&self, id: &str) -> impl Iterator<Item = (&Name, bool)> {
         let made = self.state.objects_of(Kind::Trigger).filter(move |(_, object)| {
             object.meta.labels.get(TRIGGER_LABEL).is_some_and(|label| label == id)
@@ -170,7 +171,7 @@ impl Suggester<'_> {
         })
     }
 
-    /// `None` if the member is no trigger that is offered by itself.
+    /// Returns the suggestion for one trigger of a pack. It is `None` unless the member is a trigger that is offered separately.
     fn trigger(&self, pack: &Pack, member: &Member) -> Option<Suggestion> {
         let title = member.title.as_deref()?;
         let mut trigger = member.document.clone();
@@ -183,7 +184,7 @@ impl Suggester<'_> {
         Some(suggestion(member.name(), title, description_of(Some(member)), documents))
     }
 
-    /// Names the action of a trigger's step after the trigger. Returns the action, unless such a one exists already.
+    /// Names the thread dump action of a trigger's step after the trigger. Returns that action, unless it exists already.
     fn place_thread_dump(&self, pack: &Pack, name: &str, trigger: &mut Value) -> Option<Value> {
         let named = trigger.pointer_mut("/steps/0/action")?;
         let mut action = pack.members().iter().find(|member| *named == member.name())?.document.clone();
@@ -198,12 +199,14 @@ impl Suggester<'_> {
         Some(action)
     }
 
-    /// Gives a trigger its name, which it returns, and its clusters. `None` if one of its sort watches the cluster already.
+    /// Sets the name and the clusters of a trigger, and returns the name. Returns `None` if a trigger from the same suggestion already
+    /// watches the cluster.
     fn place_trigger(&self, id: &str, trigger: &mut Value, may_cover_all: bool) -> Option<String> {
         if self.made_of(id).any(|(_, covers)| covers) {
             return None;
         }
-        // Other clusters may have theirs already, and must not get each message twice.
+        // Cover all clusters only if this is the first such trigger. Otherwise clusters that already have one would get each message
+        // twice.
         let covers_all = may_cover_all && self.made_of(id).next().is_none();
         let wanted = if covers_all { id.to_string() } else { format!("{id}-{}", self.cluster) };
         let name = free_name(self.state, Kind::Trigger, &wanted);
@@ -238,7 +241,7 @@ impl Suggester<'_> {
 }
 
 fn reads_basic_linux_metrics(source: &CounterSource) -> bool {
-    // With a counter that drops one of these, the most needed triggers would never fire.
+    // The counter must keep all of these metrics, because the most important triggers would never fire without them.
     let needed = [
         "node_filesystem_size_bytes",
         "node_filesystem_free_bytes",

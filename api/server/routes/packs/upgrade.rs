@@ -15,9 +15,10 @@ use super::{candidates, is_upgraded};
 use crate::blocking;
 use crate::context::Context;
 
-/// How soon a new leader begins.
+/// How often a peer checks whether it has become the leader and must update the objects.
 const POLL: Duration = Duration::from_secs(1);
-/// Documents are updated when they are written, so later rounds only find what has raced with the upgrade, or was refused.
+/// The pause between two rounds of updates. Documents are updated when they are written, so later rounds only find objects that were
+/// written during the upgrade, or whose update was refused.
 const BETWEEN_ROUNDS: Duration = Duration::from_secs(300);
 
 /// Runs until the server closes.
@@ -36,7 +37,8 @@ pub(crate) async fn run(ctx: &Context) {
     ctx.closing().run_until_cancelled(updating).await;
 }
 
-/// Returns whether each update has an outcome. `refused` keeps the log from naming an object in each round.
+/// Submits all updates, and returns whether each was applied or refused. `refused` remembers the refused objects, so that each is logged
+/// only once.
 async fn update_all(handle: &Handle, refused: &mut BTreeSet<(Kind, Name)>) -> bool {
     let objects: Vec<(Name, Arc<Object>)> = handle
         .read(|state| candidates(state).map(|(name, object)| (name.clone(), Arc::clone(object))).collect());

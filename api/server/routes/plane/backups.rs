@@ -18,7 +18,7 @@ use rscaler_types::{BackupStatus, NewRecoveryKey, Problem, SavedKeyring, SavedRe
 /// How long it may take to create the snapshot for a backup.
 const BACKUP_MAX: Duration = Duration::from_secs(120);
 
-/// How long a backup waits for its event.
+/// How long a backup waits until its audit event is recorded.
 const RECORDING_MAX: Duration = Duration::from_secs(2);
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {

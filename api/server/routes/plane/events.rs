@@ -144,7 +144,8 @@ impl Filter {
             && self.fits_fact(caller, state, event)
     }
 
-    /// Redacts last, so that a filter can't reveal a field that the caller may not see.
+    /// Whether an event's fact passes the filter. The filter sees the redacted fact, so that it can't reveal a field that the caller may
+    /// not see.
     fn fits_fact(&self, caller: &Caller, state: &State, event: &rscaler_model::Event) -> bool {
         self.fact.is_empty()
             || self.fact.passes(&redact_event(caller, state, &self.old_events.complete(state, event)))
@@ -211,7 +212,8 @@ fn includes(state: &State, run: &rscaler_model::Run, name: &Name) -> bool {
         })
 }
 
-/// Up to `most` events that pass, and the last one that was looked at; `None` if there was none.
+/// Returns up to `most` events that pass the filter, and the last event that was examined. Returns `None` if there was no event to
+/// examine.
 fn next_matches<'a>(
     events: impl Iterator<Item = &'a Arc<rscaler_model::Event>>,
     most: usize,
@@ -321,7 +323,8 @@ async fn export(request: Request) -> Answer {
     Ok(response)
 }
 
-/// Old events are not completed here, because `rscaler events verify` expects the same lines from each export.
+/// Formats events as JSON lines. Missing fields of old events are not filled in, because `rscaler events verify` expects the same lines
+/// from each export.
 fn lines(events: &[Arc<rscaler_model::Event>]) -> Result<Bytes, StreamError> {
     let mut text = Vec::new();
     for event in events {

@@ -111,7 +111,7 @@ fn why_vote_is_pending(local: PeerId, role: PeerRole, members: &[Member]) -> Opt
     let Some(own) = members.iter().find(|member| member.peer == local && member.voter) else {
         return Some("this peer is meant to vote, and the leader has not promoted it yet".to_string());
     };
-    // Until the replaced peer is out, a majority needs one more vote.
+    // Until the replaced peer has been removed, a majority needs one more vote.
     let replaced =
         members.iter().find(|member| member.peer != local && member.addr == own.addr && member.is_counted)?;
     Some(format!("peer {}, which this peer replaces, still counts as a voter", replaced.peer))

@@ -89,7 +89,7 @@ struct Scope {
 }
 
 impl Scope {
-    /// The texts are values of labels. A value that names no cluster or node has no marks.
+    /// Finds the clusters and hosts that these label values name. A value that names neither gets no marks.
     fn resolve(state: &State, clusters: Option<&str>, nodes: Option<&str>) -> Scope {
         let nodes: Option<BTreeSet<Name>> =
             nodes.map(|list| list.split(',').flat_map(|text| nodes_called(state, text)).collect());

@@ -33,7 +33,7 @@ const VOTE_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a peer may take to examine its machine. It gives Java and Python 30 s to start.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(35);
 
-/// How long this peer may take to gather the records of all.
+/// How long this peer may take to gather the records of all peers.
 const STEADINESS_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {

@@ -51,7 +51,7 @@ fn answer(request: &Request, settings: &Settings) -> Answer {
     Ok(reply::warning(reply::object(StatusCode::OK, settings, settings.version)?, &warnings))
 }
 
-/// A sentence for each setting that was lowered and does not hold yet, by its name.
+/// Returns a warning for each lowered limit that has not taken effect yet, keyed by the name of the setting.
 pub(crate) fn coming_deletions(state: &State) -> BTreeMap<&'static str, String> {
     let Some(delay) = state.deletion_delay() else { return BTreeMap::new() };
     let held = state.keep_limits();

@@ -173,7 +173,7 @@ impl Watcher {
     async fn next(&mut self) -> Option<Bytes> {
         if !self.greeted {
             self.greeted = true;
-            // So the client knows at once that it is connected, and proxies forward the headers.
+            // Send a comment first, so that the client knows at once that it is connected, and proxies forward the headers.
             return Some(Bytes::from(Event::default().comment("watching").to_string()));
         }
         loop {
@@ -208,7 +208,7 @@ impl Watcher {
         }
     }
 
-    /// The changes that the caller may know of by now.
+    /// Keeps only the changes that the caller may see with its current rights.
     fn seen(&self, changes: Vec<Change>) -> Vec<Change> {
         if changes.is_empty() {
             return changes;
@@ -246,7 +246,8 @@ impl Watcher {
     }
 }
 
-/// A change as a caller with limited rights gets it. It is not known whose a deleted object was, so its name is left out.
+/// Filters a change for a caller with limited rights. The name of a deleted object is left out, because it is no longer known who may see
+/// it.
 fn seen(state: &State, caller: &Caller, change: Change) -> Option<Change> {
     let object = |kind| change.name.clone().map(|name| ResourceRef::Object(kind, name));
     let about = match change.kind.as_str() {

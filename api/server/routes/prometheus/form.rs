@@ -51,12 +51,12 @@ impl Form {
         self.0.iter().filter(move |(found, _)| found == key).map(|(_, value)| value.as_str())
     }
 
-    /// An empty parameter counts as absent.
+    /// Returns the first value of a parameter. An empty value counts as absent.
     pub(super) fn text<'a>(&'a self, key: &'a str) -> Option<&'a str> {
         self.all(key).next().filter(|text| !text.is_empty())
     }
 
-    /// In ms since the Unix epoch.
+    /// Reads a time parameter, in ms since the Unix epoch.
     pub(super) fn time(&self, key: &str) -> Result<Option<i64>, Problem> {
         let Some(text) = self.text(key) else { return Ok(None) };
         let time = match text {
@@ -69,12 +69,12 @@ impl Form {
             .ok_or_else(|| invalid(key, "give seconds since the Unix epoch, or \"2026-02-03T04:05:06Z\""))
     }
 
-    /// `start` and `end`, by default all of time.
+    /// Reads `start` and `end`. Without them, the range is unlimited.
     pub(super) fn time_range(&self) -> Result<(i64, i64), Problem> {
         Ok((self.time("start")?.unwrap_or(0), self.time("end")?.unwrap_or(TIME_MAX_MS as i64)))
     }
 
-    /// In ms, at least 1.
+    /// Reads a duration parameter in ms. It must be at least 1 ms.
     pub(super) fn duration(&self, key: &str) -> Result<Option<i64>, Problem> {
         let Some(text) = self.text(key) else { return Ok(None) };
         let ms = in_ms(text).or_else(|| rscaler_promql::parse_duration_ms(text)).filter(|ms| *ms > 0);

@@ -1,4 +1,4 @@
-//! Writes the answers of Prometheus's API. They are mostly numbers, and writing them takes as long as finding them.
+//! Writes the answers of Prometheus's API as JSON. They are mostly numbers, and formatting these takes as long as computing them.
 
 use std::fmt::Write as _;
 
@@ -6,7 +6,7 @@ use rscaler_labels::Labels;
 use rscaler_promql::{Answer, Graph, Value, format_value};
 use rscaler_types::Problem;
 
-/// The largest answer.
+/// An answer may have at most this many bytes.
 const BYTES_MAX: usize = 64 << 20;
 const TRUNCATED: &str = "results truncated due to limit";
 
@@ -14,7 +14,8 @@ pub(super) fn answer(answer: Answer, limit: usize) -> Result<String, Problem> {
     Ok(open_answer(answer, limit)? + "}")
 }
 
-/// An answer with further fields. `extremes` has a list for each series, in their order.
+/// Writes the answer to a range query with additional fields for graphs. `extremes` has one list for each series, in the order of the
+/// series.
 pub(super) fn graph(mut graph: Graph, limit: usize) -> Result<String, Problem> {
     if graph.is_truncated {
         graph.answer.warnings.push(TRUNCATED.to_string());
@@ -49,7 +50,7 @@ pub(super) fn graph(mut graph: Graph, limit: usize) -> Result<String, Problem> {
     Ok(out + "}")
 }
 
-/// An answer without its closing brace.
+/// Writes an answer without its closing brace, so that the caller can add fields.
 fn open_answer(answer: Answer, limit: usize) -> Result<String, Problem> {
     let Answer { value, mut warnings, infos, .. } = answer;
     let mut out = String::from(r#"{"status":"success","data":{"resultType":"#);
@@ -112,7 +113,7 @@ pub(super) fn list<T>(
     Ok(out + "}")
 }
 
-/// Returns whether there were more items than `limit`.
+/// Writes at most `limit` items as a JSON array, and returns whether there were more.
 fn array<T>(
     mut items: impl Iterator<Item = T>,
     limit: usize,

@@ -26,13 +26,13 @@ use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
 use rscaler_types::{Problem, ResourceRef, Time};
 
-/// How long a query may take, with its wait for a permit.
+/// How long a query may take, including the time that it waits for a permit.
 pub(super) const TIMEOUT_MAX: Duration = Duration::from_secs(30);
-/// The most steps of a range query, as in Prometheus.
+/// A range query may have at most this many steps, as in Prometheus.
 const STEPS_MAX: i64 = 11_000;
-/// The most series, names or values in a list.
+/// A list may have at most this many series, names or values.
 const LISTED_MAX: usize = 200_000;
-/// The version of Prometheus whose PromQL and API these are. Clients choose their requests by it.
+/// The version of Prometheus whose PromQL and API this server implements. Clients use it to decide which requests they send.
 const PROMETHEUS_VERSION: &str = "3.14.0";
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -133,7 +133,7 @@ async fn range(mut request: Request) -> Answer {
         .await
 }
 
-/// This route is ours. Prometheus has none like it.
+/// Answers a query for a graph. This route is an extension that Prometheus does not have.
 async fn graph(mut request: Request) -> Answer {
     let form = Form::of(&mut request).await?;
     let steps = steps_of(&form)?;
@@ -313,7 +313,7 @@ fn parse_selector(text: &str) -> Result<Vec<Matcher>, Problem> {
     rscaler_promql::parse_selector(text).map_err(|error| form::invalid("match[]", error))
 }
 
-/// Grafana asks for these, and shows an error if the route is missing.
+/// Returns a fixed empty answer. Grafana calls these routes, and shows an error if one is missing.
 async fn nothing(data: serde_json::Value) -> Answer {
     reply::ok(&json!({"status": "success", "data": data}))
 }
@@ -343,7 +343,7 @@ async fn with_querier(
     reply::text("application/json", done.await.map_err(|error| Problem::internal(&error))??)
 }
 
-/// The series that the caller may see.
+/// Creates a querier that reads only the series that the caller may see.
 pub(crate) fn querier_for(request: &Request, deadline: Instant) -> Result<(Querier, CancelOnDrop), Problem> {
     let caller = request.caller()?.clone();
     let cancel = CancelOnDrop(Arc::default());

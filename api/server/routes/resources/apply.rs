@@ -132,7 +132,7 @@ async fn apply_documents(
     }
 }
 
-/// Makes the changes of an undo, which the caller may make, or with `dry_run` only says what they would do.
+/// Applies the changes of an undo with the caller's rights. With `dry_run`, it only reports what they would do.
 pub(super) async fn apply_undo(
     request: &Request,
     changes: Vec<Change>,
@@ -148,7 +148,7 @@ pub(super) async fn apply_undo(
 #[derive(Default)]
 struct Plan {
     changes: Vec<Change>,
-    /// Set for [`Command::Undo`].
+    /// The `uids` for [`Command::Undo`]. It is `None` unless the plan is an undo.
     uids: Option<Vec<Option<u64>>>,
     /// The secret texts of new tokens, by the index of their document.
     tokens: BTreeMap<usize, String>,
@@ -289,7 +289,8 @@ fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> 
     })
 }
 
-/// Whether this is a window as `rscaler mute` and the web page make them. Those are never in anybody's files.
+/// Whether this is an active maintenance window of the kind that `rscaler mute` and the web page create. Users' files never list such
+/// windows.
 fn is_mute_in_effect(state: &rscaler_state::State, name: &Name, object: &Object) -> bool {
     let window = object.spec.get::<MaintenanceWindow>();
     let is_mute = name.as_str().strip_prefix("mute-").is_some_and(|rest| {

@@ -13,7 +13,7 @@ use rscaler_state::State;
 use super::metric_warnings::MetricCheck;
 use crate::routes::reply::and_more;
 
-/// The most clusters that a warning names.
+/// A warning names at most this many clusters.
 const NAMED_MAX: usize = 5;
 
 /// The objects as they will be after some changes.
@@ -197,7 +197,7 @@ impl<'a> Future<'a> {
         Some(format!("new hosts of {clusters} no longer get its release"))
     }
 
-    /// The clusters with hosts for which `is_lost` holds, in words.
+    /// Lists, for a message, the clusters that have hosts and for which `is_lost` returns true.
     fn lost(&self, is_lost: impl Fn(&Name) -> bool) -> Option<String> {
         let clusters = self
             .state
@@ -251,7 +251,8 @@ impl<'a> Future<'a> {
         self.all(Kind::Trigger).filter_map(Spec::get).any(|trigger| watches(trigger, cluster))
     }
 
-    /// A document without these fields drops them, unless they move between a cluster and its policy.
+    /// Warns if a new document omits service fields that are set now, because applying it removes them. Fields that move between a cluster
+    /// and its policy get no warning.
     fn dropped_service_fields(
         &self,
         cluster: &'a Name,
@@ -298,7 +299,8 @@ impl<'a> Future<'a> {
         is_unwatched.then(|| format!("no trigger watches it in cluster `{}`", after.cluster))
     }
 
-    /// If a target has one value for the whole cluster, only the text of its query shows whether that is a total or a share.
+    /// Warns if rscaler has to guess whether the value of a target rule is a total or a share. If the rule has one value for the whole
+    /// cluster, only the text of its query can show this.
     fn guess(&self, policy: &'a ScalingPolicy) -> Option<String> {
         policy.rules.iter().zip(1..).find_map(|(rule, number)| {
             let ScalingRule::Target { measure, .. } = rule else { return None };

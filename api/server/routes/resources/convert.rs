@@ -21,15 +21,14 @@ use rscaler_types::{Draft, FieldError, Fields};
 pub(crate) enum Detail {
     /// Everything except secrets.
     Whole,
-    /// The same without the content of files.
+    /// Everything except secrets and the content of files.
     Summary,
 }
 
 /// An object that is ready to be submitted.
 pub(crate) struct Prepared {
     pub(crate) spec: Spec,
-    /// It contains a part of the present object, such as a stored password. So it may only replace exactly that
-    /// version.
+    /// Whether the object keeps a part of the stored one, such as a password. It may then replace only exactly that version.
     pub(crate) keeps: bool,
     /// The secret text of a new token. If the request is repeated, it is the same text again.
     pub(crate) token: Option<String>,

@@ -32,7 +32,7 @@ impl<'a> Sealer<'a> {
         Sealer { keyring, kind, name, present, find_file, keeps: false, warnings: Vec::new() }
     }
 
-    /// The value to store in `field`.
+    /// Returns the value to store for the credential in `field`.
     pub(super) fn seal(
         &mut self,
         field: &'static str,
@@ -74,7 +74,8 @@ impl<'a> Sealer<'a> {
         Ok(Some(rscaler_model::Credential::Sealed(sealed)))
     }
 
-    /// The text of a file. A reference is not stored instead, because credentials are always sealed.
+    /// Copies the text of a file into a credential. A reference to the file can't be stored instead, because credentials are always
+    /// encrypted.
     fn copy(&mut self, field: &str, file: &Name) -> Result<String, Problem> {
         let wrong = |detail: String| Problem::field(format!("/{field}"), detail);
         let found = (self.find_file)(file).ok_or_else(|| wrong(format!("there is no file `{file}`")))?;

@@ -1,4 +1,5 @@
-//! A dashboard is stored as JSON, so its later fields have no tags that would give its command a feature level.
+//! Finds the feature level that a dashboard needs. A dashboard is stored as JSON, so its newer fields have no tags from which the level
+//! could be derived.
 
 use rscaler_model::level::{DASHBOARDS, TAGS};
 use serde_json::Value;

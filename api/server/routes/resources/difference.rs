@@ -39,7 +39,7 @@ pub(super) fn of_settings(before: &Settings, after: &Settings) -> Vec<Difference
     out
 }
 
-/// What a step was to run, without the fields that are empty or only say how to run it.
+/// Returns what a step was asked to run. Empty fields, and fields that only say how to run it, are left out.
 fn asked_of(step: &StartedStep) -> Result<Value, Problem> {
     let mut fields = Map::new();
     if let Some(action) = &step.inline {
@@ -100,7 +100,8 @@ fn compare(pointer: &str, before: &Value, after: &Value, out: &mut Vec<Differenc
                 compare_part(format!("{pointer}/{escaped}"), old.get(key), new.get(key), out);
             }
         }
-        // The lists of a dashboard are too long to show. Programs expect all others whole.
+        // Compare a dashboard's lists item by item, because they are too long to show. All other lists stay whole, because programs expect
+        // that.
         (Value::Array(old), Value::Array(new))
             if ["/rows", "/variables"].iter().any(|prefix| pointer.starts_with(prefix)) =>
         {

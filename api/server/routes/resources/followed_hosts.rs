@@ -7,7 +7,7 @@ use rscaler_command::{Change, Expect};
 use rscaler_model::{Cluster, FollowedInventory, FollowedTag, Kind, Name, Node, Spec};
 use rscaler_state::State;
 
-/// Whether a host with these labels comes and goes with what its cluster follows.
+/// Whether a host with these labels is added and removed by the inventory or tag that its cluster follows.
 fn is_followed(cluster: &Cluster, labels: &BTreeMap<String, String>) -> bool {
     cluster.inventory.is_some() && labels.contains_key(FollowedInventory::HOST)
         || cluster.follow.is_some() && labels.contains_key(FollowedTag::INSTANCE)

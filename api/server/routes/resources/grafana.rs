@@ -17,11 +17,11 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::prometheus::{TIMEOUT_MAX, querier_for};
 use crate::routes::reply;
 
-/// Series count if they have a sample in this time.
+/// The conversion considers only series that have a sample within this time.
 const LOOKBACK_MS: i64 = 3_600_000;
-/// The most values of a label, as for a variable on the page.
+/// At most this many values of a label are read, as for a dashboard variable in the web UI.
 const VALUES_MAX: usize = 50_000;
-/// The most pairs in the parameter `jobs`.
+/// The parameter `jobs` may have at most this many pairs.
 const JOBS_MAX: usize = 100;
 
 pub(super) fn endpoints() -> Vec<Endpoint> {

@@ -24,7 +24,7 @@ pub(super) struct DocumentType {
     /// The name of its schema in the OpenAPI description.
     schema: fn() -> Cow<'static, str>,
     group: Group,
-    /// What one object is called within a sentence.
+    /// The singular name of the kind, as it is used within a sentence.
     one: &'static str,
     /// The heading of a list of objects.
     title: &'static str,

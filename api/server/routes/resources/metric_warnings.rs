@@ -14,10 +14,10 @@ use rscaler_promql::Query;
 use super::consequences::Future;
 use crate::routes::reply::and_more;
 
-/// The most series that one request looks at, in all and of one counter.
+/// One request examines at most this many series in total. The next constant limits the series of each counter.
 const SERIES_MAX: usize = 200_000;
 const SERIES_PER_COUNTER_MAX: usize = 20_000;
-/// The most objects that a warning names.
+/// A warning names at most this many objects.
 const NAMED_MAX: usize = 5;
 /// The optional groups of a counter of type `linux` whose metrics begin with `node_GROUP_`.
 const OPTIONAL_GROUPS: [&str; 12] = [
@@ -43,10 +43,10 @@ enum Gives {
     No,
 }
 
-/// What an object reads.
+/// Describes which metrics an object reads, and in which clusters.
 struct Reader<'a> {
     expressions: Vec<&'a str>,
-    /// `None` stands for all clusters.
+    /// The clusters in which the object reads metrics. An entry `None` stands for all clusters.
     clusters: Vec<Option<&'a Name>>,
 }
 
@@ -101,7 +101,7 @@ impl<'a> MetricCheck<'a> {
         {
             reader.expressions.retain(|expression| !earlier.expressions.contains(expression));
         }
-        // A pack's triggers wait for services and failures that may never appear.
+        // Don't warn of a pack's triggers, because they watch for services and failures that may never appear.
         let is_shipped =
             self.future.labels(spec.kind(), name).is_some_and(|labels| labels.contains_key(TRIGGER_LABEL));
         if is_shipped {
@@ -260,7 +260,8 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The PromQL in the objects that are no [`Reader`]. They may run in any cluster, or later, so their metrics are not checked.
+/// Returns the PromQL expressions of objects that are not a [`Reader`]. Their metrics are not checked, because they may run in any
+/// cluster, or at a later time.
 fn other_expressions(spec: &Spec) -> Vec<&str> {
     match spec {
         Spec::Action(action) => conditions_of(action),

@@ -2,10 +2,10 @@
 
 use rscaler_model::{ClusterSelector, Counter, CounterSource, Name};
 
-/// With how many of the documents that are applied together with it a counter is compared. Each has to be read again for that.
+/// A counter is compared with at most this many of the documents that are applied with it, because each comparison reads a document again.
 pub(super) const COMPARED_MAX: usize = 8;
 
-/// The warning about a counter, beside the other counters that there will be.
+/// Warns if a counter overlaps with one of the other counters that will exist after the change.
 pub(super) fn warning<'a>(
     counter: &Counter,
     mut others: impl Iterator<Item = (&'a Name, &'a Counter)>,

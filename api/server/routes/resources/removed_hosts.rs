@@ -10,7 +10,7 @@ use super::convert;
 use super::documents::Wanted;
 use crate::request::Request;
 
-/// The documents that are passed over, each with its position among all and the reason.
+/// The skipped documents, each with its position in the request and the reason.
 pub(super) struct RemovedHosts(Vec<(usize, &'static str, Name)>);
 
 impl RemovedHosts {
@@ -27,7 +27,7 @@ impl RemovedHosts {
         Ok(RemovedHosts(removed))
     }
 
-    /// Gives the result for the other documents their positions among all.
+    /// Inserts the skipped documents into the result, so that all positions match those in the request.
     pub(super) fn put_back(self, result: Result<Vec<Applied>, Problem>) -> Result<Vec<Applied>, Problem> {
         let mut applied = result.map_err(|mut problem| {
             problem.errors.iter_mut().for_each(|error| error.pointer = self.pointer(&error.pointer));
@@ -62,10 +62,10 @@ impl RemovedHosts {
 /// Why the host of a document no longer exists. `None` for other documents, and if the caller may not see the host's cluster.
 fn why_removed(request: &Request, caller: &Caller, document: &Wanted) -> Option<&'static str> {
     let Wanted { kind, name, body } = document;
-    // `true` hands a host over to the inventory, so a person has written it.
+    // The label value `true` does not count. A person writes it to hand a host over to the inventory.
     let key = body["labels"][FollowedInventory::HOST].as_str();
     let was_listed = key.is_some_and(|key| key != "true");
-    // Machines are named after their cluster. Other documents need not be read twice.
+    // Launched machines are named after their cluster. Checking the name first avoids reading all other documents twice.
     let was_launched =
         body["cluster"].as_str().is_some_and(|cluster| name.as_str().starts_with(&format!("{cluster}-")));
     let may_be_removed = *kind == Kind::Node && body["version"] != 0 && (was_listed || was_launched);

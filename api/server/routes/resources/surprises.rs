@@ -1,4 +1,4 @@
-//! Warns of documents that are valid since 0.1.0, and may not do what their authors expect.
+//! Warns of documents that have been valid since 0.1.0, but may not do what their authors expect.
 
 use rscaler_model::{Action, Leveled, ScalingChange, ScalingPolicy, ScalingRule, Spec, level};
 

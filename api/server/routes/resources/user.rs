@@ -104,8 +104,8 @@ pub(crate) async fn seal_password(
     ctx.handle().keyring().seal_password(name, &hash).map_err(|error| Problem::internal(&error))
 }
 
-/// Verified if the user does not exist, so that the answer takes as long as for an existing user. No password matches
-/// it.
+/// A password is checked against this hash if the user does not exist, so that the answer takes as long as for an existing user. No
+/// password matches it.
 const UNKNOWN_USER_HASH: &str =
     "$argon2id$v=19$m=19456,t=2,p=1$MzMzMzMzMzMzMzMzMzMzMw$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 

@@ -143,7 +143,7 @@ fn read_named(kind: Kind, name: &Name, body: Value) -> Result<Draft<Fields>, Pro
     }
 }
 
-/// The object that is to be changed, if the caller may do that.
+/// Returns the stored object that is to be changed. It fails if the caller may not change the object.
 pub(super) fn present(request: &Request, kind: Kind, name: &Name) -> Result<Option<Arc<Object>>, Problem> {
     let caller = request.caller()?;
     request

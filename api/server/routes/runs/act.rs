@@ -132,7 +132,7 @@ async fn test(mut request: Request) -> Answer {
     start(&request, body, Scope::default(), Target::Nowhere).await
 }
 
-/// `None` if there is no such action.
+/// Returns whether an action can be tested, or `None` if there is no such action.
 fn can_be_tested(state: &State, name: &Name) -> Option<bool> {
     let content = state.spec(Kind::Action, name)?.get::<rscaler_model::Action>()?.kind.content();
     Some(content.is_message() || matches!(content.type_name(), "ansible" | "fabric" | "puppet"))
@@ -193,7 +193,7 @@ async fn on_nodes(mut request: Request) -> Answer {
     request.referred(|state| check_nodes_exist(state, &named)).await?;
     let is_list = !named.is_empty() && named.len() == selector.included().count();
     let (nodes, target) = if is_list && selector.cluster.is_none() && selector.labels.0.is_empty() {
-        // A list may be longer than a selector, so only its exclusions have to be one.
+        // Put only the exclusions into a selector, because the list of names may be longer than a selector allows.
         let exclusions = selector.names.iter().filter(|name| name.starts_with('!')).cloned();
         let names = exclusions.chain(["*".to_string()]).collect();
         let others = checked(&request, NodeSelector { names, ..NodeSelector::default() }).await?;
@@ -301,7 +301,7 @@ pub(crate) async fn started(request: &Request, reply: &Reply) -> Answer {
     Ok(reply::located(response, &format!("/api/v1/runs/{run}")))
 }
 
-/// The body, for paths that already name the cluster or node.
+/// Reads the request body for a path that already names the cluster or the host.
 async fn without_nodes(request: &mut Request) -> Result<RunRequest, Problem> {
     let body: RunRequest = request.json().await?;
     let given = [

@@ -46,7 +46,7 @@ async fn list(request: Request) -> Answer {
     reply::paged(query, tallies.into_iter().map(|(name, tally)| tally.show(name)))
 }
 
-/// Returns the last run that it has looked at, unless it is done.
+/// Counts the next group of runs. Returns the last run that it has examined, or `None` if it is done.
 fn count_some(
     state: &State,
     caller: &Caller,
@@ -82,7 +82,7 @@ struct Tally {
 }
 
 impl Tally {
-    /// Runs come newest first.
+    /// Counts one step of a run. The caller must pass the runs newest first.
     fn add(&mut self, state: &State, run: &Run, step: &RunStep) {
         let result = match step.overall_state() {
             StepState::Running => RunState::Running,

@@ -7,7 +7,8 @@ use crate::request::Request;
 use rscaler_types::Problem;
 use rscaler_types::{Argument, Arguments, FieldError};
 
-/// Checks and converts `given`. An unknown name is refused here, because its value may be a secret with a typing error in its name.
+/// Checks and converts `given`. An unknown name is refused here, because it may be the mistyped name of a secret parameter, whose value
+/// must not enter the log.
 pub(crate) fn prepare(
     request: &Request,
     parameters: &[Parameter],

@@ -107,9 +107,10 @@ pub(super) async fn plan_of(request: &Request, start: &StartJob) -> Result<JobPl
     Ok(plan)
 }
 
-/// Adds the hosts to choose from to the refusal of a start that lacks one. With only a grant for the job, a person can't list them.
+/// If a start is refused because it lacks a host, this adds the possible hosts to the error. A person who has only a grant for the job
+/// can't list them otherwise.
 fn with_hosts(request: &Request, start: &StartJob, mut problem: Problem) -> Problem {
-    /// The most hosts that are named.
+    /// The error names at most this many hosts.
     const NAMED_MAX: usize = 50;
     if start.scope.node.is_some() || problem.status != 422 || !problem.errors.is_empty() {
         return problem;
@@ -211,7 +212,7 @@ fn job_state(state: &State, caller: &Caller, name: &Name, last_run: Option<RunId
 }
 
 fn planned_step(preview: StepPreview) -> PlannedStep {
-    /// The most hosts that a plan names for a step.
+    /// A plan names at most this many hosts for a step.
     const NODES_SHOWN_MAX: usize = 1000;
     let step = preview.step;
     let problem = preview.nodes.clone().err();

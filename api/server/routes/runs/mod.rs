@@ -184,7 +184,7 @@ struct RunRows {
     clock: rscaler_model::Clock,
     actions: Vec<Option<Arc<rscaler_model::Action>>>,
     projects: Vec<UsedProject>,
-    /// The summary of the alert that it repairs.
+    /// The summary of the alert that the run repairs.
     alert: Option<String>,
     why_held: Option<String>,
     wait: Option<Wait>,
@@ -243,7 +243,8 @@ impl RunRows {
     }
 }
 
-/// The stored reason of a script's failure begins with its first line, where people expect its title.
+/// Returns the run's failure reason with the step's title in place of the script's first line. The stored reason begins with that line,
+/// but people expect the title.
 fn reason_with_title(run: &Run) -> Option<String> {
     let reason = run.readable_reason.as_ref().or(run.reason.as_ref())?;
     let mut failed =

@@ -9,7 +9,7 @@ use rscaler_types::AutomaticRollback;
 
 use crate::routes::reply::name_list;
 
-/// The most hosts that an outcome names in one list.
+/// An outcome names at most this many hosts in one list.
 const NAMED_MAX: usize = 5;
 
 /// The outcome of a run, if it says more than the run's state.
@@ -42,7 +42,7 @@ pub(super) fn undone_run(run: &Run) -> Option<u64> {
     Some(failed.0)
 }
 
-/// A rollback may be followed by further runs, which bring back the later releases of other jobs.
+/// Returns the automatic rollback of a run, and the runs that follow it to restore the later releases of other jobs.
 fn rollbacks_of<'a>(state: &'a State, run: &Run) -> Vec<&'a Arc<Run>> {
     let first = run.rollback_run.and_then(|id| state.run(id));
     std::iter::successors(first, |run| state.run(run.rollback_run?)).collect()
@@ -62,7 +62,7 @@ fn of_release(state: &State, run: &Run) -> Option<String> {
     let failed = failed_hosts(state, last);
     let mut outcome = match last.state {
         RunState::Running => return Some("failed, rolling back".to_string()),
-        // Within `max_failures`, the other hosts keep the release.
+        // If the failures stayed within `max_failures`, the other hosts keep the release.
         RunState::Succeeded if run.rollout.as_ref().is_some_and(|rollout| rollout.stop.is_none()) => {
             format!("failed, rolled back on {}", host_list(&Vec::from_iter(chosen_hosts(rollbacks[0]))))
         }
@@ -125,7 +125,7 @@ fn unconfirmed_text(state: &State, rollback: &Run, left_out: &[Name], failed: &[
     text
 }
 
-/// `begun` has the host of each task that has begun; `None` stands for a task without a host.
+/// Whether a rollback has begun on a host. `begun` has the host of each task that has begun; `None` stands for a task without a host.
 fn has_reached(rollback: &Run, begun: &BTreeSet<Option<&Name>>, host: &Name) -> bool {
     match &rollback.rollout {
         Some(rollout) => rollout.hosts.get(host).is_some_and(|progress| progress.changed.is_some()),

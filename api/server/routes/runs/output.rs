@@ -96,7 +96,7 @@ fn follow_output(request: &Request, reader: Reader, writer: Writer) -> Answer {
 /// The format of the output.
 enum Writer {
     Text(Transcript),
-    /// Only the chunks of this stream, if given.
+    /// JSON output. If a stream is given, only its chunks are written.
     Json(Option<Stream>),
 }
 

@@ -9,7 +9,7 @@ use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 
-/// How many hosts a line names.
+/// One line of the plan names at most this many hosts.
 const NAMED_MAX: usize = 8;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {

@@ -1,4 +1,4 @@
-//! What a person should know before a job changes its first host.
+//! Builds the warnings that a person should see before a job changes its first host.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,8 @@ use rscaler_types::PlannedStep;
 use crate::routes::fleet::node_states::host_status;
 use crate::routes::reply::and_more;
 
-/// Names only hosts that the plan names anyway, and no reason: a grant for a job shows nothing else of a host.
+/// Warns of unreachable hosts. The warning names only hosts that are in the plan and gives no reason, because a grant for a job may reveal
+/// nothing else about a host.
 pub(super) fn unreachable_hosts(handle: &Handle, steps: &[PlannedStep]) -> Option<String> {
     const NAMED_MAX: usize = 8;
     let planned: BTreeSet<&Name> =
@@ -28,7 +29,8 @@ fn is_unreachable(handle: &Handle, node: &Name) -> bool {
     handle.read(|state| host_status(state, node.clone())).is_some_and(|status| status.state == "unreachable")
 }
 
-/// A batch is made smaller if it would take all hosts that serve, but it can't be smaller than one.
+/// Warns if draining a host would leave no host of its cluster in service. A batch is made smaller if it would take all hosts that serve,
+/// but it can't be smaller than one host.
 pub(super) fn last_server(state: &State, batches: &[Vec<Name>]) -> Option<String> {
     let node = batches.iter().flatten().find(|node| is_serving(state, node))?;
     let cluster = &state.node(node)?.cluster;
@@ -71,7 +73,8 @@ pub(super) async fn unknown_metrics(handle: &Handle, steps: &[StepPreview]) -> V
     tokio::task::spawn_blocking(move || missing_metrics(&handle, conditions)).await.unwrap_or_default()
 }
 
-/// Checks each `verify`, which comes with the number of its step, on one host. Blocks.
+/// Checks the metrics of each `verify` step on one host. `steps` has the number, the action and the host of each step. This function
+/// blocks.
 fn missing_metrics(handle: &Handle, steps: Vec<(u32, VerifyAction, Name)>) -> Vec<String> {
     let now = handle.read(|state| state.clock().wall);
     let mut warnings = Vec::new();

@@ -1,4 +1,4 @@
-//! The output of a whole run: tasks that printed the same are one group, and all can be searched.
+//! Returns and searches the output of a whole run. Tasks that printed the same output form one group.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -92,7 +92,7 @@ fn group(tasks: impl Iterator<Item = (Arc<Task>, Vec<Arc<OutputChunk>>)>, search
     RunOutput { groups, more }
 }
 
-/// The two streams are not mixed, because the order of their pieces differs by chance.
+/// Returns a task's output as one text. The two streams are not interleaved, because the order of their chunks varies randomly.
 fn text_of(task: &Task, chunks: &[Arc<OutputChunk>]) -> String {
     let mut bytes = Vec::new();
     for stream in [Stream::Stdout, Stream::Stderr] {

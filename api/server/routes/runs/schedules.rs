@@ -129,7 +129,7 @@ async fn list(request: Request) -> Answer {
     reply::ok(&List { items: found.into_iter().map(ScheduleRows::show).collect::<Vec<_>>(), next })
 }
 
-/// Collected while the state is locked. The times are computed afterwards.
+/// The data of a schedule that is copied while the state is locked. The schedule's times are computed afterwards.
 struct ScheduleRows {
     state: ScheduleState,
     times: Times,

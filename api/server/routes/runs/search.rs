@@ -16,7 +16,7 @@ use crate::request::Query;
 const CAUSES: [&str; 7] = ["person", "trigger", "execute", "schedule", "scaling", "notification", "webhook"];
 /// How much of a script is searched, because the state is locked meanwhile.
 const SCRIPT_BYTES_MAX: usize = 16 << 10;
-/// The same for the value of a parameter.
+/// How much of a parameter's value is searched, because the state is locked meanwhile.
 const VALUE_BYTES_MAX: usize = 256;
 
 pub(super) struct Search {
@@ -30,12 +30,12 @@ pub(super) struct Search {
     messages_of: Option<Name>,
     action: Option<Name>,
     by: Option<String>,
-    /// In lower case.
+    /// The text to search for, in lower case.
     text: Option<String>,
     from: Option<Time>,
     to: Option<Time>,
     causes: Option<String>,
-    /// Whether each action has the text. Thousands of runs may share one.
+    /// Caches whether each action contains the text, because thousands of runs may share one action.
     searched: RefCell<BTreeMap<PlanId, bool>>,
 }
 
@@ -135,7 +135,7 @@ fn passes(wanted: &Option<Name>, found: Option<&Name>) -> bool {
     wanted.is_none() || wanted.as_ref() == found
 }
 
-/// `wanted` must be in lower case.
+/// Whether `text` contains `wanted`, ignoring case. `wanted` must be in lower case.
 fn contains_in_any_case(text: &str, wanted: &str) -> bool {
     text.to_lowercase().contains(wanted)
 }

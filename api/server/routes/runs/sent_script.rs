@@ -19,7 +19,7 @@ pub(super) async fn take(
     body: &mut RunRequest,
 ) -> Result<Option<(Arc<Action>, NewVersion)>, Problem> {
     let Some(SentScript { action, pieces }) = body.script.take() else { return Ok(None) };
-    // The script runs on a peer, and can reach each host that its author may.
+    // Require an admin, because the script runs on a peer and can reach every host that its author may reach.
     request.caller()?.need(ADMINISTER)?;
     if *body != RunRequest::default() {
         return Err(Problem::field(

@@ -59,7 +59,7 @@ async fn content(request: Request) -> Answer {
     });
     let content = content.ok_or_else(|| Problem::not_found("file", name))?;
     let mut response = content.to_vec().into_response();
-    // A browser must never run the content, whatever it is.
+    // Set headers that keep a browser from running the content as a page or a script.
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
     headers.insert(header::CONTENT_DISPOSITION, HeaderValue::from_static("attachment"));

@@ -40,7 +40,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     ]
 }
 
-/// The session that a run is, if it is one.
+/// Converts a run to a terminal session. Returns `None` if the run is not a terminal.
 fn session(state: &State, run: &rscaler_model::Run) -> Option<TerminalSession> {
     let [step] = &run.steps[..] else { return None };
     let plan = state.plan(&step.plan)?;
@@ -98,7 +98,7 @@ async fn recording(request: Request) -> Answer {
     reply::text("application/x-asciicast", whole_lines(&text))
 }
 
-/// Drops lines that were cut with the middle of the recording.
+/// Drops the incomplete lines that were left when the middle of the recording was removed.
 fn whole_lines(text: &[u8]) -> Vec<u8> {
     text.split_inclusive(|byte| *byte == b'\n').filter(|line| is_json(line)).flatten().copied().collect()
 }

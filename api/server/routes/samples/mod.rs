@@ -248,7 +248,8 @@ async fn of_jvm(request: Request) -> Answer {
         .await
 }
 
-/// The node of this name and the former ones, as their series name them, as far as the caller may see them.
+/// Returns the names under which the series of this host, and of former hosts with its name, are stored. Only hosts that the caller may
+/// see are included.
 fn places_with_name(request: &Request, state: &State, node: &Name) -> Result<Vec<String>, Problem> {
     let caller = request.caller()?;
     let former = state.former_nodes_named(node).filter(|former| caller.has_for_former(state, VIEW, former));
@@ -287,7 +288,7 @@ fn parse_moment(text: &str, now: i64) -> Option<i64> {
     text.parse::<Time>().ok().map(|time| time.0.0)
 }
 
-/// `places` finds the nodes. It may leave out those that have left before the given time.
+/// Returns the samples of the hosts that `places` finds. `places` may leave out hosts that left before the time that it is given.
 async fn samples(
     request: &Request,
     counter: &Name,
@@ -359,7 +360,8 @@ async fn read(
     Ok(SamplesAnswer { series, rolled_up })
 }
 
-/// `None` if the row is of a former node whose samples were deleted since they were read.
+/// Converts a row of samples for the API. Returns `None` if the row belongs to a former host whose samples were deleted after they were
+/// read.
 fn points(state: &State, row: rscaler_series::Row, counter: &str, unit: &str) -> Option<SeriesPoints> {
     let key = row.key.as_deref();
     let former = match key.filter(|key| key.is_former()) {

@@ -19,7 +19,7 @@ use crate::routes::versioned;
 use rscaler_access::OPERATE;
 use rscaler_types::{FieldError, LabelledSample, LabelledSamples, Problem, ResourceRef};
 
-/// The size of a full batch with long names.
+/// The size limit of a request. It is enough for a full batch with long names.
 const BATCH_BYTES_MAX: usize = 4 << 20;
 pub(super) const INSTANCE_BYTES_MAX: usize = 200;
 /// Maximum number of errors that are reported for one batch.
@@ -127,7 +127,7 @@ impl PushedSample<'_> {
         )
     }
 
-    /// Checks all but the counter and the owner.
+    /// Validates all fields of the sample except its counter and its owner.
     fn check(&self) -> Result<(), Refused> {
         let label = |name: &str| self.labels.get(name).map(String::as_str).filter(|value| !value.is_empty());
         for (field, text) in [("instance", &self.instance), ("jvm", &self.jvm)] {

@@ -126,7 +126,8 @@ async fn delete(request: Request) -> Answer {
                     Some(counter) => state.series().of_counter_on(counter.as_str(), place),
                     None => state.series().of_node(place),
                 };
-                // By now the name may be that of another node, for which the caller has no right.
+                // Skip series that were created after the rights were checked. The name may now belong to another host, for which the
+                // caller has no right.
                 ids.retain(|id| *id < first_new);
                 deleted.nodes += usize::from(!ids.is_empty() && Name::new(place).is_ok());
                 deleted.former_nodes += usize::from(!ids.is_empty() && state.former_node(place).is_some());

@@ -1,4 +1,5 @@
-//! The one way into the log for samples that clients send. It looks their series up, and says why samples were not stored.
+//! Writes the samples that clients send to the replicated log. All routes use this module. It looks up the series, and explains why
+//! samples were not stored.
 
 use std::collections::HashMap;
 
@@ -34,22 +35,22 @@ pub(super) struct Row {
     pub(super) value: f64,
 }
 
-/// How samples came. Messages name them as their sender knows them.
+/// The kind of client that sent the samples. Error messages describe a sample in the way that this client knows it.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Sender {
-    /// Each sample has its own key.
+    /// A client that pushes JSON. Each of its samples has its own key.
     Json,
-    /// It keeps the samples of each series in order, as Prometheus does.
+    /// An agent that sends the samples of each series in order, as Prometheus does.
     OrderedAgent,
     Agent,
 }
 
-/// What has become of some samples.
+/// The result of writing a group of samples.
 pub(super) struct Written {
     pub(super) total: SamplesPushed,
-    /// How many of the dropped samples of an agent are stored all the same, such as by an earlier try of its request.
+    /// How many of an agent's dropped samples were already stored, for example by an earlier attempt of the same request.
     pub(super) repeated: u32,
-    /// How many commands it took. Each has its number within the request.
+    /// How many commands the write needed. Each command has its own number within the request.
     pub(super) commands: u32,
 }
 
@@ -121,7 +122,7 @@ struct Writer<'a> {
     keys: &'a [KeyRef<'a>],
     sender: Sender,
     is_backlog: bool,
-    /// The control plane's time, and the latest that it may be.
+    /// `now` is the time of the control plane's clock. `latest` is the latest that the real time can be.
     now: i64,
     latest: i64,
 }
@@ -129,11 +130,11 @@ struct Writer<'a> {
 /// The samples for one command, and what was found while preparing them.
 struct Prepared {
     batch: SampleBatch,
-    /// The rows that it has.
+    /// The rows that the command contains.
     sent: Vec<Row>,
-    /// How many of them end a series without labels. Those are no samples.
+    /// How many of the rows only mark the end of a series without labels. They do not count as samples.
     ends: u32,
-    /// The rows that were left out for their time.
+    /// The rows that were left out because their time is too old or too far in the future.
     left_out: SamplesPushed,
     /// The first row that the store will refuse, and why.
     late: Option<String>,
@@ -168,7 +169,8 @@ impl Writer<'_> {
             {
                 continue;
             }
-            // Afterwards, a sample that is sent again can't be distinguished from one that was stored.
+            // Look for late samples before the write. Afterwards, a sample that was sent again can't be distinguished from one that was
+            // just stored.
             if let Some(id) = id
                 && self.sender == Sender::Json
                 && out.late.is_none()
@@ -193,7 +195,7 @@ impl Writer<'_> {
         out
     }
 
-    /// Counts a row whose time is not kept. Returns whether it is one.
+    /// Returns whether a row must be left out because of its time, and counts it in `left_out` if so.
     fn leave_out(&self, row: &Row, (oldest, raw_since): (i64, i64), left_out: &mut SamplesPushed) -> bool {
         let ahead_max = if self.keys[row.series].target().is_some() { FUTURE_MS } else { AHEAD_MAX_MS };
         let hint = |hint| if self.sender == Sender::Json { hint } else { "" };
@@ -225,7 +227,8 @@ impl Writer<'_> {
         true
     }
 
-    /// Names the first of these rows that the store does not have. Each may decode a head while the state is locked.
+    /// Names the first of these rows that the store does not have. Checking a row may decode the head block of its series while the state
+    /// is locked.
     fn first_lost(&self, store: &SeriesStore, rows: &[Row]) -> Option<String> {
         rows.iter().find_map(|row| {
             let key = self.keys[row.series];

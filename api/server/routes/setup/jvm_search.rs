@@ -17,7 +17,7 @@ pub(super) struct Jvm {
     unit: Option<String>,
     origin: Origin,
     agent: Option<Agent>,
-    /// The `process` of a profile that chooses it alone, also after a restart.
+    /// A value for a profile's field `process` that matches only this JVM, even after the JVM restarts.
     process: Option<String>,
 }
 
@@ -31,18 +31,18 @@ enum Origin {
     Other,
 }
 
-/// What listens for JMX.
+/// The JMX listener of a JVM.
 #[derive(PartialEq, Debug)]
 struct Agent {
     is_jolokia: bool,
     host: String,
     port: u16,
-    /// Whether it wants a password or has a certificate.
+    /// Whether the listener requires a password or has a certificate.
     is_guarded: bool,
 }
 
 impl Agent {
-    /// The fields of the profiles that may reach it, the best one first.
+    /// Returns the fields of each profile that may reach this listener, the best one first.
     fn profiles(&self) -> Vec<Value> {
         let Agent { host, port, .. } = self;
         let (protocol, url) = match self.is_jolokia {
@@ -55,7 +55,7 @@ impl Agent {
             "localhost" | "127.0.0.1" => vec![json!({"transport": over_ssh, "port": port})],
             // Also offer a direct connection, because the host may forbid SSH port forwarding.
             "*" | "0.0.0.0" => vec![json!({"transport": over_ssh, "port": port}), direct],
-            // A profile with its address is of no use for other hosts, but it also works behind a jump host.
+            // Offer the profile with the listener's address last. Other hosts can't share it, but it also works behind a jump host.
             _ => vec![direct, json!({"transport": over_ssh, "url": url})],
         }
     }
@@ -90,7 +90,7 @@ impl Jvm {
         })
     }
 
-    /// What its profile is called, unless that name is taken.
+    /// Returns the preferred name for this JVM's profile.
     pub(super) fn name(&self) -> String {
         name_of(self.main.as_deref().unwrap_or_default())
     }
@@ -104,7 +104,7 @@ impl Jvm {
             || profile["process"].as_str().is_some_and(|process| self.matches(process))
     }
 
-    /// The fields of the profiles that may read it, the best one first.
+    /// Returns the fields of each profile that may read this JVM, the best one first.
     pub(super) fn profiles(&self) -> Vec<Value> {
         if self.origin == Origin::Job {
             return Vec::new();
@@ -197,7 +197,8 @@ fn unique_process(jvm: &Jvm, jvms: &[Jvm]) -> Option<String> {
     choices.find(|process| jvms.iter().filter(|other| other.matches(process)).count() == 1)
 }
 
-/// `tomcat` for Tomcat's main class, `shop` for `shop-1.2.jar`, and `kafka` for `kafka.Kafka`.
+/// Derives a short name from a main class or a JAR: `tomcat` for Tomcat's main class, `shop` for `shop-1.2.jar`, and `kafka` for
+/// `kafka.Kafka`.
 fn name_of(main: &str) -> String {
     let archive = main.strip_suffix(".jar").or(main.strip_suffix(".war"));
     let name = match archive {

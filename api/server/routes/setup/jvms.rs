@@ -19,7 +19,7 @@ use crate::routes::fleet::connection_check::{saved_node, test_jvms};
 use crate::routes::reply;
 use crate::routes::resources::{TRIES_MAX, apply_derived, stored_document};
 
-/// How long the search may take, with the login.
+/// How long the search may take, including the login to the host.
 const LIMIT: Duration = Duration::from_secs(30);
 /// Two profiles read the same JVM if they agree in these fields.
 const IDENTIFYING_FIELDS: [&str; 5] = ["transport", "port", "url", "process", "user"];

@@ -1,4 +1,4 @@
-//! The steps by which the command line and the page start to watch something. Each saves ordinary objects.
+//! The routes that the command line and the web UI use to set up monitoring. Each of them saves ordinary objects.
 
 mod add_service;
 mod find_services;

@@ -14,7 +14,7 @@ use crate::routes::resources::cursor;
 
 /// How many alerts are looked at while the state is first locked, unless the page is larger.
 const SHOWN_AT_ONCE: usize = 1000;
-/// The most that are looked at while it is locked.
+/// At most this many alerts are examined each time that the state is locked.
 const PART_MAX: usize = 8000;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -70,7 +70,8 @@ fn matches_selector(state: &State, active: &ActiveAlert, selector: Option<&Label
     selector.is_none_or(|selector| selector.matches(&state.matched_labels(&active.alert)))
 }
 
-/// Only the alerts of the page are put together. The cursor is the number of alerts before it, whether they were shown or not.
+/// Lists one page of alerts, and builds only the alerts of that page. The cursor is the number of alerts before the page, including those
+/// that were not shown.
 async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let only = query.value::<Name>("trigger")?;

@@ -28,7 +28,7 @@ pub(super) struct ComputedPast {
 
 /// What a query counter would have stored.
 pub(super) struct Computed {
-    /// Each with its longest step.
+    /// The computed series, each with the longest time between two of its evaluations.
     pub(super) series: Vec<(SeriesKey, Duration, Vec<Kept>)>,
     pub(super) coarse_before: Option<Timestamp>,
 }

@@ -12,16 +12,17 @@ use crate::routes::prometheus::{TIMEOUT_MAX, problem};
 
 /// The maximum number of steps in one query.
 const STEPS_MAX: i64 = 10_500;
-/// The most queries in fine steps. They cover 15 days with an interval of 10 s.
+/// At most this many queries use fine steps. With an interval of 10 s, they cover 15 days.
 const FINE_QUERIES_MAX: usize = 13;
-/// The most results of all fine steps.
+/// All queries with fine steps together may return at most this many points.
 pub(super) const FINE_POINTS_MAX: usize = 1_000_000;
 
-/// The times of the evaluations. They are one interval apart, as far back as there are raw samples, time and memory for that.
+/// The times of the evaluations. Recent ones are one interval apart (fine steps), as far back as raw samples, time and memory allow.
+/// Earlier ones use coarse steps.
 #[derive(Clone, Copy)]
 pub(super) struct Steps {
     pub(super) fine_ms: i64,
-    /// One query covers the whole range with these steps.
+    /// The length of a coarse step. It is long enough for one query to cover the whole range.
     pub(super) coarse_ms: i64,
     /// The time of the first fine step.
     pub(super) fine_since: i64,
@@ -38,11 +39,12 @@ pub(super) struct EvaluatedPast {
     pub(super) steps: Steps,
     pub(super) series: Vec<(Labels, Samples)>,
     pub(super) samples_read: u64,
-    /// Before this time, it has skipped evaluations or read rollups.
+    /// Before this time, the results are approximate, because evaluations were skipped or rollups were read.
     pub(super) coarse_before: Option<Timestamp>,
 }
 
-/// The last step is `to`, so that a test shows whether a trigger would fire now. This function blocks the thread.
+/// Evaluates an expression over a past time range. The last step is `to`, so that a test shows whether a trigger would fire now. This
+/// function blocks the thread.
 pub(super) fn evaluate_past(
     storage: &dyn Storage,
     options: &Options,
@@ -61,7 +63,7 @@ pub(super) fn evaluate_past(
     // Give the fine queries an earlier deadline, so that time remains for the coarse query.
     let deadline = options.deadline.map(|deadline| deadline - TIMEOUT_MAX * 2 / 3);
     let fine_options = Options { deadline, ..options.clone() };
-    // The newest first.
+    // The answers are collected newest first.
     let mut answers = Vec::new();
     let mut points = 0;
     let mut end = to.0;
@@ -95,7 +97,7 @@ fn points_of(answer: &Answer) -> usize {
     series.iter().map(|(_, samples)| samples.times.len()).sum()
 }
 
-/// The answers must be in the order of their times.
+/// Joins the answers of several queries into whole series. The answers must be ordered by time.
 fn joined(answers: impl Iterator<Item = Answer>) -> Vec<(Labels, Samples)> {
     let mut all = BTreeMap::<Labels, Samples>::new();
     for answer in answers {

@@ -109,7 +109,7 @@ fn show_firing(trigger: &Name, labels: &Labels, firing: &Firing, node: Option<Na
     TestFiring { at: evidence.at.into(), node: alert.node, recovered, evidence: vec![(&evidence).into()] }
 }
 
-/// `samples` has the steps at which the series was a result.
+/// Finds the periods in which one series would have fired. `samples` has the steps at which the expression returned the series.
 fn firings(
     hold: Duration,
     keep_firing: Duration,

@@ -89,7 +89,7 @@ async fn acknowledge(mut request: Request) -> Answer {
         }
     })?;
     request.submit(0, command).await?;
-    // The command is committed, even if this peer does not catch up in time.
+    // Wait until this peer has applied the command. An error is ignored, because the command is already committed.
     let _ = request.ctx.handle().linearize().await;
     state(request).await
 }
@@ -176,7 +176,7 @@ struct TriggerRows {
 }
 
 impl TriggerRows {
-    /// A caller who may not see the whole trigger gets what is about its own nodes.
+    /// Collects the state of a trigger. A caller who may not see the whole trigger gets only the part about the hosts that it may see.
     fn of(
         state: &State,
         caller: &Caller,
@@ -230,7 +230,7 @@ fn firing_holds(state: &State, trigger: &Name, report: &TriggerReport) -> Vec<Fi
     holds
 }
 
-/// The report without what is about others' nodes and clusters.
+/// Removes the hosts and clusters that the caller may not see from a report.
 fn own_part(state: &State, caller: &Caller, name: &Name, mut report: TriggerReport) -> TriggerReport {
     report.subjects.retain(|subject| match &subject.node {
         Some(node) => caller.sees_node(state, node),
@@ -290,7 +290,7 @@ fn show_firing(
     is_per_series: bool,
 ) -> TriggerFiring {
     TriggerFiring {
-        // With `per: series`, an alarm that has recovered no longer knows its node.
+        // Take the host from the run if necessary. With `per: series`, an alarm that has recovered no longer records its host.
         node: match (report.node, &run) {
             (None, Some(run)) if is_per_series => run.scope.node.clone(),
             (node, _) => node,

@@ -55,7 +55,7 @@ pub(crate) async fn test(mut request: Request) -> Answer {
         .ctx
         .handle()
         .read(|state| Past::new(state, caller, (&conditions, trigger.hold), computed, from, to));
-    // Held until the end of the test, because the samples stay in memory until then.
+    // Hold the permit until the end of the test, because the samples stay in memory until then.
     let place = Arc::new(request.ctx.queries().acquire(&request.caller()?.actor).await?);
     let mut stored = past.stored(&request.ctx, &place).await?;
     let coarse_before = past.compute(&request, &conditions.cluster, &place, &mut stored).await?;
@@ -94,13 +94,13 @@ fn show_firing(firing: replay::WouldHaveFired) -> TestFiring {
 
 /// The samples and nodes that the trigger would have watched.
 struct Past {
-    /// Earlier than the requested time range, because conditions may have held, or samples may have been missing, since
-    /// before its start.
+    /// The time at which the replay begins. It is earlier than the requested range, because a condition may have held, or samples may have
+    /// been missing, since before the range.
     begin: Timestamp,
     to: Timestamp,
     /// The nodes that the cluster had in that time.
     stays: Vec<Stay>,
-    /// Where the series of the whole cluster are.
+    /// The name under which the series of the whole cluster are stored.
     own_place: String,
     /// The query counters whose samples are computed.
     computed: BTreeMap<Name, Arc<Counter>>,

@@ -14,7 +14,7 @@ use crate::request::{Request, missing};
 
 const COUNTERS_MAX: usize = 16;
 
-// Programs build `rscaler_types::TestTrigger` field by field, so that type can't get another one.
+// This type is separate from `rscaler_types::TestTrigger`, which can't get new fields because other programs construct it field by field.
 /// A request to find out when a trigger would have fired.
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

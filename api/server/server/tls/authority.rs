@@ -26,7 +26,7 @@ impl Authority {
     /// [`Error::Making`].
     pub fn of(keyring: &Keyring) -> Result<Authority, Error> {
         let key = Key::from_seed(keyring.authority_seed())?;
-        // OpenSSL looks authorities up by name, and a client may trust those of several control planes.
+        // Make the name unique, because OpenSSL looks authorities up by name, and a client may trust those of several control planes.
         let name = format!("{AUTHORITY_NAME} {}", hex::encode(&sha256(&[key.der_bytes()])[..8]));
         let mut params = server_params(&name, &[])?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -34,7 +34,7 @@ impl Authority {
         Ok(Authority(CertifiedIssuer::self_signed(params, key)?))
     }
 
-    /// Its own certificate as PEM, which clients trust.
+    /// Returns the authority's certificate as PEM. Clients trust this certificate.
     pub fn certificate_pem(&self) -> String {
         self.0.pem()
     }

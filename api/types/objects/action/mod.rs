@@ -109,7 +109,7 @@ pub(crate) trait LongTexts {
         None
     }
 
-    /// The other texts that may be long.
+    /// Returns the action's texts that may be long, except its standard input.
     fn texts(&mut self) -> Vec<&mut Text> {
         Vec::new()
     }

@@ -80,7 +80,7 @@ pub struct Panel {
 }
 
 impl Panel {
-    /// The most queries of one panel.
+    /// A panel may have at most this many queries.
     pub const QUERIES_MAX: usize = 64;
 }
 
@@ -168,7 +168,7 @@ pub struct PanelPosition {
 impl PanelPosition {
     /// The width of the grid.
     pub const COLUMNS: u16 = 24;
-    /// The greatest height.
+    /// A panel may be at most this high.
     pub const HEIGHT_MAX: u16 = 100;
 }
 

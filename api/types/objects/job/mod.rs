@@ -262,7 +262,7 @@ pub(super) fn show_call(call: Option<&JobCall>) -> (Option<Name>, Arguments) {
     call.map(|call| (Some(call.name.clone()), show_arguments(&call.with))).unwrap_or_default()
 }
 
-/// The reverse of [`show_call`], for a document with these steps.
+/// Converts the fields `job` and `with` of a document that has these steps. This is the reverse of [`show_call`].
 pub(super) fn convert_call(
     job: Option<Name>,
     with: Arguments,

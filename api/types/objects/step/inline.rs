@@ -155,7 +155,7 @@ impl Step {
         }
     }
 
-    /// The reverse of [`Step::inline_action`].
+    /// Builds a step that contains this action. This is the reverse of [`Step::inline_action`].
     pub(super) fn holding(action: &Action) -> Step {
         match &action.kind {
             ActionKind::Command(command) => Step {
@@ -217,7 +217,8 @@ fn check_condition(pointer: &str, expression: &str) -> Result<(), FieldError> {
     expression_error(pointer, example.as_deref().unwrap_or(expression)).map_or(Ok(()), Err)
 }
 
-/// Also refuses an expression that reads no metric. `requests: 20` is valid PromQL, but every idle host would pass it.
+/// Validates the expression in `requests`, and refuses one that reads no metric. `requests: 20` is valid PromQL, but every idle host would
+/// pass it.
 fn check_requests(expression: &str) -> Result<(), FieldError> {
     if rscaler_promql::Query::parse(expression).is_ok_and(|query| query.inputs().selectors.is_empty()) {
         let detail = "give a condition on a metric, such as `sum(increase(http_requests_total[5m])) >= 20`";

@@ -352,8 +352,8 @@ impl Trigger {
         given.map_or(Ok(()), |(field, _)| Err(FieldError::new(format!("/{field}"), detail)))
     }
 
-    /// If a step runs on the host that fired, it should run on each such host, not only on the first. If the trigger only
-    /// sends messages, they should name each host.
+    /// Returns the default of `per`. If a step runs on the host that fired, it should run on each such host, not only on the first. If the
+    /// trigger only sends messages, they should name each host.
     fn usual_per(&self) -> Per {
         if self.expr.is_some() {
             return Per::Series;

@@ -15,12 +15,12 @@ use crate::routes::prometheus::querier_for;
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of series that are read for one metric. Each kernel that the host has had is a separate series.
 const SERIES_MAX: usize = 1000;
-/// Only the newest so many reboots, and changes of kernel, are looked for.
+/// The search finds at most this many of the newest reboots, and as many kernel changes.
 const CHANGES_MAX: usize = 500;
 const RELEASE_CHARS_MAX: usize = 64;
 /// The tolerance for changes of the boot time, which drifts while the host's clock is adjusted.
 const DRIFT_SECONDS_MAX: f64 = 5.0;
-/// A sample has the time at which its reading was due, so it may be a little older than what it says.
+/// A sample's timestamp may be this much earlier than its measurement, because it is the time at which the reading was due.
 const READING_MS: i64 = 30_000;
 
 #[derive(PartialEq, Debug)]
@@ -133,7 +133,8 @@ impl HostSeries<'_> {
         Ok(nearest.map(|point| ((point.value * 1000.0) as i64).saturating_sub(point.at_ms)))
     }
 
-    /// Exporters of other machines may be read through a host, so the host's own series come first.
+    /// Reads the series of a metric. The host's own series come first, because exporters of other machines may also be read through this
+    /// host.
     fn read(&self, metric: &str, times_ms: &Range<i64>) -> Result<Vec<(Labels, Vec<Point>)>, StorageError> {
         let matchers = [Matcher::equal(NAME, metric), Matcher::equal("node", self.host.as_str())];
         let mut selected = self.storage.select(&matchers, times_ms.start, times_ms.end, SERIES_MAX)?;
@@ -156,7 +157,7 @@ fn label<'a>(labels: &'a Labels, name: &str) -> Option<&'a str> {
     labels.iter().find(|(own, _)| *own == name).map(|(_, value)| value)
 }
 
-/// The samples, and the two ends of each rollup. Rollups of earlier releases know no ends.
+/// Returns the raw samples, and the first and last value of each rollup. Rollups of earlier releases do not store these two values.
 fn points_of(samples: &Samples) -> Vec<Point> {
     let rollups = samples.rollups.iter().filter(|rollup| !rollup.is_estimated);
     let ends = rollups.flat_map(|rollup| [(rollup.first_ms, rollup.first), (rollup.last_ms, rollup.last)]);
@@ -167,8 +168,8 @@ fn points_of(samples: &Samples) -> Vec<Point> {
         .collect()
 }
 
-/// When a host has booted, if its boot time has jumped from one sample to the next. A step of its clock moves the boot time
-/// too, but not to a time between the samples.
+/// Returns when the host rebooted, given two samples between which its boot time has jumped. Returns `None` if only the host's clock was
+/// set. That also moves the boot time, but not to a time between the two samples.
 fn reboot_between(before: Point, after: Point, clock_lead_ms: Option<i64>) -> Option<Timestamp> {
     let booted_ms = ((after.value * 1000.0) as i64).saturating_sub(clock_lead_ms.unwrap_or(0));
     if clock_lead_ms.is_some() && booted_ms < before.at_ms - READING_MS {

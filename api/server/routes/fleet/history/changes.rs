@@ -20,9 +20,9 @@ use super::boots::Boot;
 use super::fold::{Absence, Change, ChangeKind, Content, Folded, Occurrence};
 use super::mutes::{Mute, Subject};
 
-/// The most runs and events that are described for one page, because the state is locked meanwhile.
+/// One page examines at most this many runs and events, because the state is locked meanwhile.
 const DESCRIBED_MAX: usize = 10_000;
-/// A release that reaches a host so soon after its start needs no entry for the start.
+/// If a release reaches a host within this time after its start, the history has no separate entry for the start.
 const AT_ONCE: Duration = Duration::from_secs(1);
 
 /// A place in a history, and the cursor of a page.
@@ -61,7 +61,7 @@ enum Source<'a> {
     Run(ReachedRun<'a>),
     /// A release of the host's cluster started on other hosts.
     Elsewhere(ReachedRun<'a>, Absence),
-    /// What an incident has kept of a run that was deleted.
+    /// The record that an incident has kept of a deleted run.
     DeletedRun(&'a HostRun),
     Boot(&'a Boot),
 }
@@ -88,7 +88,7 @@ impl Source<'_> {
     }
 }
 
-/// What has happened at one place since some time.
+/// Collects what has happened on one host or cluster since a given time.
 pub(crate) struct History<'a> {
     state: &'a State,
     caller: &'a Caller,
@@ -96,7 +96,7 @@ pub(crate) struct History<'a> {
     sources: BTreeMap<Position, Source<'a>>,
 }
 
-/// Newest first.
+/// One page of a history, with the newest entries first.
 pub(crate) struct Page {
     pub(crate) changes: Vec<HostChange>,
     /// Set if earlier changes are left out.
@@ -159,7 +159,7 @@ impl<'a> History<'a> {
         }
         let stays = Stays::of(self.state, host);
         for release in host_history::releases_to(self.state, cluster, self.since) {
-            // A host that has joined later gets the release by a run of its own.
+            // Skip a release from before the host joined the cluster. Such a host gets the release in a separate run.
             if !stays.was_in(cluster, release.at) {
                 continue;
             }
@@ -173,7 +173,7 @@ impl<'a> History<'a> {
         }
     }
 
-    /// Whether a release that [`History::add_releases`] has added has left out the host.
+    /// Whether the release of this run has left out the host. Only releases from [`History::add_releases`] are known.
     pub(crate) fn was_left_out_by(&self, run: RunId) -> bool {
         self.sources
             .values()
@@ -229,7 +229,7 @@ impl<'a> History<'a> {
         events.take_while(move |event| event.at >= since).filter(|event| is_edit(event))
     }
 
-    /// `None` if the caller may not see it.
+    /// Describes a run or an event for the history. Returns `None` if the caller may not see it.
     fn describe(&self, source: &Source<'_>) -> Option<Occurrence> {
         let History { state, caller, .. } = *self;
         match source {
@@ -288,7 +288,7 @@ fn edit(event: &Event, title: String) -> Occurrence {
     Change { by: actor.is_client().then(|| actor.to_string()), ..Change::new(ChangeKind::Edit, title) }.into()
 }
 
-/// `None` unless the event has moved a host to another cluster.
+/// Returns the title of an event that has moved a host to another cluster, or `None` for any other event.
 fn title_of_move(event: &Event) -> Option<String> {
     let Some(Revision::Object(Some(before), Some(after))) = &event.revision else { return None };
     let (_, host) = event.kind.changed_object()?;

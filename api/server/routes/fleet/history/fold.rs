@@ -1,4 +1,4 @@
-//! Folds the repeats of a history, so that a schedule that runs every minute takes one line.
+//! Combines repeated entries of a history, so that a schedule that runs every minute takes one line.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use rscaler_model::{RunId, RunState, TaskId, Timestamp};
 use rscaler_state::host_history::rollback_title;
 use rscaler_types::HostChange;
 
-/// What is repeated every day is folded, also across a change of the clocks. After a longer pause it gets a new entry.
+/// Repeats are combined if they are at most this far apart. This covers daily repeats, even across a change of daylight saving time.
 const PAUSE_MAX: Duration = Duration::from_secs(26 * 3600);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -140,7 +140,7 @@ fn shown(entry: Entry) -> HostChange {
         ChangeKind::Reboot => "reboot",
         ChangeKind::Kernel => "kernel",
     };
-    // A rollback has the type of a release, and some views show only the title.
+    // Mark a rollback in its title, because the API gives it the type of a release, and some views show only the title.
     let title =
         if change.kind == ChangeKind::Rollback { rollback_title(&change.title) } else { change.title };
     HostChange {

@@ -31,7 +31,8 @@ pub(super) struct Mute<'a> {
 }
 
 impl<'a> Mute<'a> {
-    /// `None` if the edit changes nothing for the subject, like the deletion of a window that is over.
+    /// Describes an edit of a maintenance window as a mute or an unmute. Returns `None` if the edit changes nothing for the subject, as
+    /// when an expired window is deleted.
     pub(super) fn of(state: &'a State, event: &'a Event, subject: &Subject<'_>) -> Option<Mute<'a>> {
         let (before, after) = versions_of(state, event)?;
         if before.map(|object| &object.spec) == after.map(|object| &object.spec) {
@@ -49,7 +50,7 @@ impl<'a> Mute<'a> {
         None
     }
 
-    /// Such as "muted host `web01` for 2 hours: new disks".
+    /// Returns a title such as "muted host `web01` for 2 hours: new disks".
     pub(super) fn title(&self) -> String {
         let MaintenanceWindow { from, to, reason, recurrence, .. } = self.window;
         let muted = what_is_muted(self.window);
@@ -77,7 +78,7 @@ impl<'a> Mute<'a> {
     }
 }
 
-/// Rounded to whole minutes, because the client has counted from a little earlier.
+/// Formats the length of a mute. It is rounded to whole minutes, because the client computed the end from a slightly earlier time.
 fn length_of(from: Timestamp, to: Timestamp) -> String {
     let length = to.since(from);
     match (length.as_secs() + 30) / 60 {
@@ -91,7 +92,8 @@ fn versions_of<'a>(state: &'a State, event: &'a Event) -> Option<(Option<&'a Obj
     if let Some(Revision::Object(before, after)) = &event.revision {
         return Some((before.as_deref(), after.as_deref()));
     }
-    // There are no details if rscaler has passed a mute on to a renamed host, or has needed their room.
+    // Fall back to the stored window. The event has no details if rscaler moved a mute to a renamed host, or dropped the details to save
+    // space.
     let (_, name) = event.kind.changed_object()?;
     let stored = state.object(Kind::MaintenanceWindow, name)?;
     (stored.meta.updated == event.at).then_some((None, Some(&**stored)))
@@ -113,7 +115,7 @@ fn what_is_muted(window: &MaintenanceWindow) -> String {
 }
 
 impl Subject<'_> {
-    /// Whether a window can hold back any of its alerts.
+    /// Whether a window with this scope can mute any alert of the subject.
     fn is_touched_by(&self, state: &State, scope: &WindowScope) -> bool {
         match scope {
             WindowScope::Cluster(name) => name == self.cluster,
@@ -134,7 +136,8 @@ impl Subject<'_> {
         !is_about_peers && state.trigger(trigger).is_some_and(|trigger| trigger.covers(self.cluster))
     }
 
-    /// A label that the subject lacks may be that of an alert, so it rules nothing out.
+    /// Whether the selector could match an alert of the subject. A label that the subject lacks does not rule out a match, because an
+    /// alert may have it.
     fn may_have_alerts(&self, state: &State, selector: &LabelSelector) -> bool {
         let mut labels = self.host.map(|(_, labels)| labels.clone()).unwrap_or_default();
         labels.insert("cluster".to_string(), self.cluster.to_string());

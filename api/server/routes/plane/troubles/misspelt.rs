@@ -64,7 +64,8 @@ impl Readings<'_> {
         hosts.peek().is_some() && hosts.all(holds)
     }
 
-    /// A host that is down may be the only one with the file or the unit, so its ended series count.
+    /// Whether the host has this series. Ended series of an unreachable host count too, because that host may be the only one with the
+    /// file or the unit.
     fn has(&self, name: &Name, set: &str) -> bool {
         let host = name.as_str();
         let store = self.state.series();

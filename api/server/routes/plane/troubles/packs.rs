@@ -6,7 +6,7 @@ use rscaler_state::State;
 
 use crate::routes::packs::{candidates, is_upgraded};
 
-/// The state is locked during the comparisons. All packs together have about 70 objects.
+/// At most this many objects are compared, because the state is locked meanwhile. All packs together have about 70 objects.
 const COMPARED_MAX: usize = 1000;
 
 pub(super) fn outdated(state: &State) -> Vec<Trouble> {

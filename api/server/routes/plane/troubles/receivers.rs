@@ -17,7 +17,7 @@ fn receivers(state: &State) -> BTreeSet<&Name> {
     all.map(|(name, _)| name).collect()
 }
 
-/// Judges each receiver by the last message that was tried.
+/// Returns advice about each receiver, based on the last attempt to send it a message.
 pub(super) fn deliveries(state: &State) -> Vec<Trouble> {
     let receivers = receivers(state);
     if receivers.is_empty() {
@@ -88,7 +88,7 @@ pub(super) fn silent_triggers(state: &State) -> Vec<Trouble> {
     found.into_iter().map(Trouble::new).collect()
 }
 
-/// Triggers whose alerts name a host, and have not got it.
+/// Reports triggers whose alerts name a host in a label, but are not attributed to that host.
 pub(super) fn withheld_hosts(state: &State) -> Vec<Trouble> {
     let mut found = Vec::new();
     for (name, _) in state.objects_of(Kind::Trigger) {

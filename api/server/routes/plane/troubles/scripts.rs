@@ -1,4 +1,5 @@
-//! Scripts that may not get the value that their authors expect. This is only advice: they may have run that way for long.
+//! Finds scripts that may not get the value that their authors expect. This is only advice, because they may have run that way for a long
+//! time.
 
 use rscaler_handle::Handle;
 use rscaler_planners::troubles::{Cause, Trouble};

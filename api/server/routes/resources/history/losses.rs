@@ -74,7 +74,8 @@ fn too_late(state: &State, name: &Name, spec: &Spec) -> Option<String> {
     Some(format!("comes back without {what}. What belonged to an object is kept only {why}"))
 }
 
-/// Rights for samples follow the cluster in which they were taken.
+/// Warns if a host returns to a cluster that was deleted and created again. The host then comes back without its earlier samples, because
+/// rights for samples belong to the cluster in which they were taken.
 fn in_new_cluster(state: &State, name: &Name, node: &Node) -> Option<String> {
     let cluster = state.object(Kind::Cluster, &node.cluster)?;
     let former = state.former_nodes_named(name).rfind(|former| former.cluster == node.cluster)?;

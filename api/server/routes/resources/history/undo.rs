@@ -21,7 +21,7 @@ use crate::routes::versioned;
 /// How far back the changes of one object are searched for a version.
 const CHANGES_MAX: usize = 10_000;
 
-/// What is done about one object.
+/// Says how the change of one object is undone.
 struct Reversal {
     kind: Kind,
     name: Name,
@@ -48,7 +48,7 @@ enum Irreversible {
 /// A change that reverses another one.
 struct Reversed {
     change: Change,
-    /// The uid of the version that it brings back.
+    /// The uid of the object that the change restores.
     uid: Option<u64>,
 }
 
@@ -117,14 +117,14 @@ pub(super) async fn undo(mut request: Request) -> Answer {
     reply::ok(&ApplyAnswer { dry_run: asked.dry_run, changes: applied })
 }
 
-/// Says why the changes are refused. Its pointers are replaced by objects, because the caller has sent no documents.
+/// Explains why the changes are refused. It names objects instead of JSON pointers, because the caller has sent no documents.
 fn explain(mut problem: Problem, objects: &[String], left: &[Applied], change: Option<u64>) -> Problem {
     let mut reasons: Vec<String> =
         problem.errors.drain(..).take(3).map(|error| describe_error(&error, objects)).collect();
     if reasons.is_empty() {
         reasons.push(problem.detail);
     }
-    // The others often fail because they refer to one of these.
+    // Also name the objects that can't be restored, because the other changes often fail by referring to one of them.
     reasons.extend(left.iter().flat_map(|object| &object.warnings).take(3).cloned());
     reasons
         .extend(change.map(|change| format!("fix the cause, and then run `rscaler undo --change {change}`")));
@@ -216,7 +216,8 @@ async fn of_object(
     Ok(Reversal { kind, name: name.clone(), change })
 }
 
-/// Each mention of this version in events that are ordered newest first: the event, the object, and the events after it.
+/// Finds each occurrence of this version in `events`, which must be ordered newest first. Each result has the event, the object, and the
+/// later events.
 fn versions(
     events: &[Arc<Event>],
     version: u64,
@@ -230,12 +231,12 @@ fn versions(
     })
 }
 
-/// The change that reverses an event, unless it would also reverse what was done later.
+/// Returns the change that reverses an event. It fails if that change would also undo later changes.
 fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result<Reversed, Irreversible> {
     let is_deletion = matches!(event.kind, EventKind::Deleted(..));
     let deleted = if is_deletion { state.deleted_object(kind, name, event.at) } else { None };
     let (before, after) = match (&event.revision, deleted) {
-        // Two objects of one name may have been deleted within a tick.
+        // Compare the uids, because two objects of the same name may have been deleted within one tick of the clock.
         (Some(Revision::Object(Some(before), _)), Some(whole)) if before.meta.uid == whole.meta.uid => {
             (Some(whole), None)
         }
@@ -281,7 +282,8 @@ pub(in crate::routes) fn can_come_back(_: &State, _: &Name, object: &Object) -> 
     }
 }
 
-/// The present or kept object that has the very same sealed values as `earlier` had. `since` are the changes after that, newest first.
+/// Finds the present object, or a kept deleted one, whose encrypted values are exactly those that `earlier` had. `since` has the later
+/// changes, newest first.
 fn with_same_values<'a>(
     state: &'a State,
     name: &'a Name,
@@ -300,7 +302,7 @@ fn with_same_values<'a>(
     holders.find(|object| object.meta.uid == uid && (first..=last).contains(&object.meta.version))
 }
 
-/// The change that makes an object what it was in a revision. `since` are its changes after that.
+/// Builds the change that restores an object to an earlier revision. `since` has the object's later changes.
 fn put_back(
     state: &State,
     name: &Name,

@@ -35,7 +35,7 @@ fn rolling_reboot(action: &Action) -> Option<String> {
     })
 }
 
-/// A check of health that compares boot ids does wait for the reboot.
+/// Whether the action's script reboots the host and nothing waits for the reboot. A health check that compares boot ids does wait for it.
 fn reboots_unwatched(action: &Action) -> bool {
     let waits = matches!(&action.spread.health, Some(Value::Inline(check)) if check.contains("boot_id"));
     action.has_rebooting_script() && !waits
@@ -53,12 +53,12 @@ impl<'a> Future<'a> {
         warnings
     }
 
-    /// The same for an action, also as a step of the jobs that stay as they are.
+    /// Returns the warnings for an action, including those for its use as a step of unchanged jobs.
     pub(super) fn of_action(&self, name: &Name, action: &'a Action) -> Vec<String> {
         let action = self.with_script(action);
         let mut warnings = Vec::from_iter(rolling_reboot(&action));
         let mut steps = self.all(Kind::Job).filter_map(Spec::get::<Job>).flat_map(|job| &job.steps);
-        // In a job, these depend on the job's own pace and parameters.
+        // Give these warnings only if no job uses the action. In a job, they depend on the job's own pace and parameters.
         if !steps.any(|step| step.named() == Some(name)) {
             warnings.extend(unstopped_batches(&action));
             warnings.extend(templates::warning(&action, &[]));
@@ -192,7 +192,8 @@ fn drains(job: &Job) -> bool {
     job.pace.is_some_and(|pace| pace.drains)
 }
 
-/// The groups of an action count only within one batch of its job. Mostly that does no harm.
+/// Warns if an action's `batch` or `canary` conflicts with the batches of its job. The action's settings apply only within one batch of
+/// the job, which is harmless in most cases.
 fn second_pace(pace: Pace, action: &Action) -> Option<String> {
     let spread = &action.spread;
     if pace.drains && spread.batch > 0 && may_exceed(pace, spread.batch) {

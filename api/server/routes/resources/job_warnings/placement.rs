@@ -15,9 +15,9 @@ use super::{Future, stages};
 /// The warnings for the start of a job that would have these steps.
 pub(crate) fn of_start(state: &State, start: &StartJob, previews: &[StepPreview]) -> Vec<String> {
     let Some(job) = state.job(&start.job) else { return Vec::new() };
-    // A rollback and a promotion have the steps of an earlier release.
+    // Ignore the job's present steps for a rollback or a promotion, because those run the steps of an earlier release.
     let written = if start.choices.source.is_none() { &job.steps[..] } else { &[] };
-    // A single host arrives as the scope, and narrows the run unless a step needs it.
+    // A start for a single host has that host in its scope. This narrows the run, unless a step needs the host.
     let narrows = start.choices.narrows() || start.scope.node.is_some();
     let steps = previews.iter().enumerate().map(|(position, preview)| PlacedStep {
         written: written.get(position),
@@ -27,7 +27,7 @@ pub(crate) fn of_start(state: &State, start: &StartJob, previews: &[StepPreview]
         when: preview.step.when,
         is_narrowed_away: preview.is_skipped && narrows && !start.choices.skips(&preview.action),
     });
-    // A start that only names hosts takes their cluster.
+    // If a start names only hosts, use the cluster of those hosts.
     let cluster = job.cluster.as_ref().or(start.scope.cluster.as_ref()).or_else(|| {
         let on_cluster = previews.iter().find(|preview| preview.step.target == Target::Cluster)?;
         Some(&state.node(on_cluster.nodes.as_ref().ok()?.first()?)?.cluster)
@@ -79,7 +79,7 @@ pub(super) fn of_steps(state: &State, run: &Run) -> Option<Vec<String>> {
 pub(super) struct PlacedJob<'a> {
     future: &'a Future<'a>,
     job: &'a Job,
-    /// `None` if it is not known yet, or if the job needs none.
+    /// The cluster of the run. It is `None` if it is not known yet, or if the job needs none.
     cluster: Option<&'a Name>,
     /// Whether `cluster` was chosen for the job. A schedule or a trigger chooses it only if a step needs it.
     is_cluster_chosen: bool,
@@ -89,7 +89,7 @@ pub(super) struct PlacedJob<'a> {
 struct PlacedStep<'a> {
     written: Option<&'a Step>,
     action: &'a Action,
-    /// [`Target::Nowhere`] if only a start can resolve it.
+    /// The step's target. It is [`Target::Nowhere`] if it can't be resolved until the job is started.
     target: Target,
     part: StepPart,
     when: When,
@@ -203,8 +203,8 @@ impl<'a> PlacedJob<'a> {
         selectors::other_clusters(self.future, selector, self.run_cluster()?, has_variables)
     }
 
-    /// Outside the batches, a step for some of the cluster's hosts may install the version, or migrate a database. A rollback
-    /// then decides by the number of its hosts.
+    /// Warns if a rollback would have to guess whether to repeat this step. A step that runs outside the batches on some of the cluster's
+    /// hosts may install the version, or may migrate a database. A rollback then decides by the number of the step's hosts.
     pub(super) fn guess_of_rollback(&self, position: usize) -> Option<String> {
         let step = &self.steps[position];
         let options = &step.written?.options;
@@ -242,7 +242,7 @@ impl<'a> PlacedJob<'a> {
         })
     }
 
-    /// `None` if the job is not meant for one cluster.
+    /// Returns where the run's cluster comes from, or `None` if the job is not meant for one cluster.
     fn run_cluster(&self) -> Option<RunCluster<'a>> {
         match self.cluster {
             Some(_) if self.job.cluster.is_some() => Some(RunCluster::OfJob),
@@ -254,7 +254,8 @@ impl<'a> PlacedJob<'a> {
         }
     }
 
-    /// Unlike a script, a playbook or a Fabric script gets only the parameters that its action declares.
+    /// Warns of parameters that a step would not receive. Playbooks and Fabric scripts get only the parameters that their action declares,
+    /// unlike shell scripts.
     fn ignored_parameters(&self, step: &PlacedStep<'_>) -> Option<String> {
         let action = step.written?.named()?;
         let source = tool_source(step.action)?;
@@ -315,7 +316,7 @@ impl<'a> PlacedJob<'a> {
         rscaler_state::batch_target_of(self.steps.iter().map(|step| (step.part, step.when, &step.target)))
     }
 
-    /// The hosts of a target for several hosts, by cluster, in service or not.
+    /// Returns the hosts of a target that selects several hosts, grouped by cluster. Hosts that are out of service are included.
     fn hosts(&self, target: &Target) -> HostsByCluster<'a> {
         let selector = match target {
             Target::Selected(selector) => (**selector).clone(),
@@ -336,7 +337,8 @@ fn uses_run_cluster(steps: &[PlacedStep<'_>]) -> bool {
     steps.iter().any(|step| step.target.needs_run_cluster())
 }
 
-/// The `batch` of a job stops at the first failure, but that of an action does not. Fabric and Ansible stop by themselves.
+/// Warns that an action's `batch` continues after a failure, unlike the `batch` of a job. Fabric and Ansible actions get no warning,
+/// because these tools stop by themselves.
 pub(crate) fn unstopped_batches(action: &Action) -> Option<String> {
     let spread = &action.spread;
     let goes_on = spread.batch > 0 && spread.max_failures_percent == 100 && spread.health.is_none();

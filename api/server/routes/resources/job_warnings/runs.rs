@@ -10,7 +10,8 @@ use rscaler_state::{State, StepPreview, job_queue, releases};
 pub(crate) fn of_run(state: &State, run: &Run) -> Vec<String> {
     let Some(job) = &run.job else { return super::automatic::of_run_without_job(state, run) };
     let mut warnings = Vec::new();
-    // A person has got these at the start, and a host that catches up takes only some of the steps.
+    // Skip these warnings for runs of people, who saw them at the start, and for scaling runs, in which a host that catches up runs only
+    // some of the steps.
     if !matches!(run.cause, Cause::Person(_) | Cause::Scaling { .. }) {
         warnings = super::placement::of_steps(state, run).unwrap_or_default();
     }
@@ -24,7 +25,7 @@ pub(crate) fn of_run(state: &State, run: &Run) -> Vec<String> {
     warnings
 }
 
-/// A rollback does not wait for a balancer that is down.
+/// Warns if a load balancer of the cluster can't be updated, because a rollback does not wait for it.
 pub(crate) fn failing_balancer(state: &State, cluster: &Name) -> Option<String> {
     state.balancing_failure(cluster)?;
     Some(format!(
@@ -83,7 +84,8 @@ pub(super) fn of_conflicts(job: &Name, conflicts: &[ReleaseConflict]) -> Vec<Str
     warnings.collect()
 }
 
-/// A lost closing message undoes no release. But a step with `when: failed` may have been meant to clean up.
+/// Warns if a release failed only in sending its final message, and a step with `when: failed` was skipped. Such a failure does not undo
+/// the release, but the step may have been meant to clean up.
 fn skipped_rollback(state: &State, run: &Run) -> Option<String> {
     if run.state != RunState::Failed || state.cluster_released_by(run).is_none() {
         return None;

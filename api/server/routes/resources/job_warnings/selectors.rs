@@ -7,7 +7,7 @@ use rscaler_model::{Kind, Name, Node, NodeSelector};
 use super::Future;
 use crate::routes::reply::and_more;
 
-/// The most clusters that a warning names.
+/// A warning names at most this many clusters.
 const NAMED_MAX: usize = 5;
 
 /// The names of hosts, by the name of their cluster.
@@ -20,7 +20,7 @@ pub(super) enum RunCluster<'a> {
     OfJob,
     /// The steps are those of a schedule or a trigger, and run for its cluster.
     OfScheduleOrTrigger,
-    /// The job has no `cluster`, and this one was chosen for it. Only this keeps a selector in the cluster.
+    /// The job has no `cluster`, and this one was chosen for the run. This is the only case in which selectors are limited to the cluster.
     Chosen(&'a Name),
     /// The job needs no cluster, but the schedule or trigger that starts it has this one.
     Inherited(&'a Name),
@@ -28,7 +28,7 @@ pub(super) enum RunCluster<'a> {
     NotChosenYet,
 }
 
-/// The hosts that a selector reaches in a run, in service or not.
+/// Returns the hosts that a selector matches in a run, including those that are out of service.
 pub(super) fn hosts<'a>(
     future: &Future<'a>,
     selector: &NodeSelector,

@@ -7,8 +7,8 @@ use rscaler_model::{Kind, Name, Node, Target};
 use super::Future;
 use super::selectors::{self, HostsByCluster, RunCluster};
 
-/// The warning for a target with a host that a label of another cluster names, as `database=web-db` does, while no label of the
-/// run's `own` cluster does.
+/// Warns if a target includes a host that a label of another cluster names, such as `database=web-db`, and that no label of the run's
+/// `own` cluster names.
 pub(super) fn other_stage<'a>(
     future: &Future<'a>,
     own: &'a Name,
@@ -43,7 +43,7 @@ pub(super) fn other_stage<'a>(
 
 fn hosts_of<'a>(future: &Future<'a>, target: &Target, run_cluster: RunCluster<'_>) -> HostsByCluster<'a> {
     match target {
-        // This confirms that all clusters are meant.
+        // Don't warn of the name `*`, because it shows that the author means all clusters.
         Target::Selected(selector)
             if selector.cluster.is_none() && selector.included().any(|name| name == "*") =>
         {

@@ -52,7 +52,7 @@ pub(crate) async fn check_changes(handle: &Handle, changes: &[Change]) -> Result
     Ok(report)
 }
 
-/// A question about the object `kind`/`name`.
+/// A script check that is to be made for the object `kind`/`name`.
 struct Affected<'a> {
     question: Question,
     kind: Kind,
@@ -89,7 +89,8 @@ fn affected<'a>(state: &State, changes: &'a [Change]) -> Vec<Affected<'a>> {
             ];
             let causes = sources.into_iter().filter_map(|(kind, name)| puts.get(&(kind, name?.clone())));
             let Some(&cause) = causes.min_by_key(|put| !put.is_changed) else { continue };
-            // After an upgrade, the first `apply` of unchanged files should name what now behaves differently.
+            // Report standing hazards for unchanged objects too, so that the first `apply` after an upgrade names what now behaves
+            // differently.
             if cause.is_changed || is_standing(question.hazard) {
                 affected.push(Affected {
                     question,
@@ -117,7 +118,7 @@ fn relevant_puts<'a>(state: &State, changes: &'a [Change]) -> BTreeMap<(Kind, Na
     puts
 }
 
-/// The parameters that future starts will leave empty. Webhooks, triggers and schedules have nobody to ask then.
+/// Finds the parameters that future starts will leave empty. Webhooks, triggers and schedules can't ask a person for the values.
 fn of_starts<'a>(future: &Future<'a>, spec: &'a Spec) -> Vec<Question> {
     if let Some(call) = spec.steps().1 {
         let job = future.spec(Kind::Job, &call.name).and_then(Spec::get::<Job>);
@@ -128,7 +129,7 @@ fn of_starts<'a>(future: &Future<'a>, spec: &'a Spec) -> Vec<Question> {
     questions.retain(|question| {
         let webhook_lacks_it =
             job.webhook.as_ref().is_some_and(|webhook| !webhook.with.contains_key(&question.variable));
-        // No start is refused for the script of a saved action.
+        // Always check the script of a saved action here, because no start would be refused for it.
         webhook_lacks_it || question.script.saved_action.is_some()
     });
     questions

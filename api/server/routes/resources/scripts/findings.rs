@@ -11,7 +11,7 @@ use super::hazards::{Hazard, Question};
 /// How long one request waits for the parser.
 const PARSING_MAX: Duration = Duration::from_secs(5);
 
-/// A hazard that a script does not provide for.
+/// A hazard that the script does not handle.
 pub(crate) struct Finding {
     pub(crate) hazard: Hazard,
     pub(crate) message: String,

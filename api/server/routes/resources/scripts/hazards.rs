@@ -1,4 +1,4 @@
-//! The variables that steps may lack or get by surprise. This runs under the state's lock, so it does not look into scripts.
+//! Finds the variables that steps may lack or get unexpectedly. This code runs under the state's lock, so it does not parse the scripts.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -31,23 +31,23 @@ pub(super) struct Question {
     pub(super) hazard: Hazard,
     pub(super) variable: String,
     pub(super) script: Script,
-    /// Whether 0.3.0 looked at this script for this hazard, to refuse it.
+    /// Whether release 0.3.0 checked this script for this hazard, and refused it if the hazard was real.
     pub(super) may_refuse: bool,
 }
 
 /// The script of a step. It shares its text with the state.
 #[derive(Clone)]
 pub(super) struct Script {
-    /// Counted from 1.
+    /// The number of the step, counted from 1.
     pub(super) step: usize,
-    /// `None` if the step holds its own script.
+    /// The name of the saved action that has the script. It is `None` if the script is written in the step.
     pub(super) saved_action: Option<Name>,
     pub(super) file: Option<(Name, Arc<[u8]>)>,
     action: Arc<Action>,
 }
 
 impl Script {
-    /// Empty for a script that is a secret.
+    /// Returns the text of the script. It is empty if the script is a secret.
     pub(super) fn text(&self) -> Cow<'_, str> {
         match (&self.file, &self.action.kind) {
             (Some((_, content)), _) => String::from_utf8_lossy(content),
@@ -88,7 +88,7 @@ fn script_steps<'a>(future: &Future<'a>, steps: &'a [Step]) -> Vec<ScriptStep<'a
     let mut found = Vec::new();
     let mut results = Vec::new();
     let mut secret_results = Vec::new();
-    // The document has not been validated yet.
+    // Limit the number of steps here, because the document has not been validated yet.
     for (step, number) in steps.iter().zip(1..=STEPS_MAX) {
         let action = match (&step.inline, future.spec(Kind::Action, &step.action)) {
             (Some(action), _) | (None, Some(Spec::Action(action))) => action,
@@ -165,7 +165,7 @@ pub(super) fn empty_parameters<'a>(future: &Future<'a>, job: &'a Job, with: &Arg
     questions
 }
 
-/// The results that clean-up steps would run without. For steps that are not those of a job.
+/// Finds the results of earlier steps that a clean-up step may have to run without. This applies only to steps outside jobs.
 pub(super) fn missing_results<'a>(future: &Future<'a>, steps: &'a [Step]) -> Vec<Question> {
     let mut questions = Vec::new();
     for step in script_steps(future, steps) {

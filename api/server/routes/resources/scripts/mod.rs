@@ -62,7 +62,7 @@ fn is_standing(hazard: Hazard) -> bool {
 }
 
 fn of_start(state: &State, start: &StartJob) -> Vec<Question> {
-    // Check mode runs no script, and the scripts of an earlier release have run with its values before.
+    // Skip the check in check mode, which runs no script, and for an earlier release, whose scripts have already run with its values.
     if start.choices.check || start.choices.source.is_some() {
         return Vec::new();
     }

@@ -26,7 +26,7 @@ use crate::routes::reply;
 use crate::routes::resources::cursor;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    // The rights are those of the job, which only the handler knows.
+    // These routes require the right to the job. The handler checks it, because only the handler knows which job is meant.
     let of_job = Access::OPERATOR.somewhere();
     let started = "The run was started. `Location` is its path.";
     let planned = "The release, and its steps with their hosts as they are now.";
@@ -55,7 +55,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 /// A rollback or a promotion that a request asks for.
 struct ReleaseStart {
     entry: Arc<HistoryEntry>,
-    /// The cluster that has the entry in its history.
+    /// The cluster whose history has the release.
     source: Name,
     start: StartJob,
 }
@@ -218,7 +218,8 @@ fn numbered(history: &[Arc<HistoryEntry>], number: u64) -> Result<&Arc<HistoryEn
     entry.ok_or_else(|| Problem::not_found("release", number))
 }
 
-/// The values of the release that most hosts of a cluster have. After a rollback that has stopped, it is not the wanted one.
+/// Returns the values of the release that most hosts of a cluster have. After a rollback has stopped, this differs from the release that
+/// the cluster should have.
 fn present_values(state: &State, cluster: &Name, job: &Name) -> Option<Arguments> {
     let wanted = releases::wanted(state, cluster, job)?;
     let history = releases::history(state, cluster);

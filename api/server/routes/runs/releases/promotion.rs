@@ -64,7 +64,8 @@ pub(super) fn warnings(source: &Name, entry: &HistoryEntry, shown: &ReleaseEntry
     warnings
 }
 
-/// A promotion usually changes one value, the version. Any further one that it carries may be a setting of the source.
+/// Warns if a promotion changes more than one value. It usually changes only the version, so any other value may be a setting that is
+/// specific to the source cluster.
 pub(super) fn carried_settings(start: &StartJob, values: &Arguments, present: &Arguments) -> Option<String> {
     let carried = values.iter().filter(|(name, _)| !start.with.contains_key(*name));
     let changed = carried.filter(|(name, value)| present.get(*name).is_some_and(|present| present != *value));
@@ -77,7 +78,8 @@ pub(super) fn carried_settings(start: &StartJob, values: &Arguments, present: &A
     })
 }
 
-/// If the newest release has failed or is under way, the caller may not know that, and would promote another version than they think.
+/// Returns the newest release of the source. It refuses one that has failed or is under way, because the caller might then promote another
+/// version than they think.
 fn newest<'a>(
     state: &State,
     history: &'a [Arc<HistoryEntry>],

@@ -69,7 +69,8 @@ pub(super) async fn serve(
         // The client closes its side as well.
         while let Some(message) = from_client.next().await {
             if message.is_err() {
-                // It is still sending a frame that was refused. If nobody reads that, it never sees the last message.
+                // The client is still sending a frame that was refused. Read the rest, because the client would otherwise never see the
+                // last message.
                 if let Ok(mut socket) = from_client.reunite(to_client) {
                     tokio::io::copy(socket.get_mut(), &mut tokio::io::sink()).await?;
                 }
@@ -97,7 +98,7 @@ async fn read(client: &mut SplitStream<Socket>, input: mpsc::Sender<TerminalInpu
             }
             Err(_) => return None,
         };
-        // The terminal may have ended. It then says so itself.
+        // Sending fails if the terminal has ended. The terminal then reports that itself.
         if input.send(message).await.is_err() {
             std::future::pending::<()>().await;
         }

@@ -20,7 +20,7 @@ use crate::routes::reply;
 
 /// GitHub and GitLab send at most 25 MB.
 const BODY_BYTES_MAX: usize = 25 * MIB;
-/// A push with hundreds of commits, or a group of hundreds of alerts, takes a fraction of this.
+/// The size limit for usual bodies. A push with hundreds of commits, or a group of hundreds of alerts, is much smaller.
 const USUAL_BYTES_MAX: usize = MIB;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -57,12 +57,12 @@ async fn deliver(mut request: Request) -> Answer {
             Ok(Reply::Run(run)) => answer.runs.push(run.0),
             Ok(Reply::Repeated(run)) => answer.repeated.push(run.0),
             Ok(other) => return Err(Problem::internal(&format!("an unexpected reply: {other:?}"))),
-            // Alertmanager tries again only after a status from 500 on.
+            // Don't answer 429 here, because Alertmanager retries only after a 5xx status.
             Err(problem) if problem.status == 429 && payload.has_alerts() => {
                 return Err(Problem::unavailable(problem.detail));
             }
             Err(problem) if problem.status >= 429 => return Err(problem),
-            // The other alerts still get their runs.
+            // Remember the first refusal and continue, so that the other alerts still get their runs.
             Err(problem) => refusal = refusal.or(Some(problem)),
         }
     }
@@ -89,7 +89,8 @@ async fn receive(request: &mut Request, name: &Name) -> Result<(Job, Bytes), Pro
     Ok((authenticate(request, name, &body).await?, body))
 }
 
-/// How much is read from a sender who may not know the secret. A large body counts as a guess, so an address can send only a few.
+/// Returns how many bytes are read from a sender who has not yet proved that it knows the secret. A large body counts as a failed
+/// authentication, so an address can send only a few.
 fn unproven_bytes_max(request: &Request) -> Result<usize, Problem> {
     match request.declared_bytes() {
         Some(bytes) if bytes <= USUAL_BYTES_MAX as u64 => Ok(USUAL_BYTES_MAX),

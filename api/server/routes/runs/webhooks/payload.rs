@@ -15,20 +15,20 @@ use crate::request::json_of;
 
 /// The headers in which senders identify a delivery, with the same value in each repetition. The first is signed.
 const ID_HEADERS: [&str; 4] = ["webhook-id", "x-github-delivery", "idempotency-key", "x-gitlab-event-uuid"];
-/// GitHub lets people deliver a request again for three days.
+/// How long the id of a delivery is remembered. GitHub lets people deliver a request again for three days.
 const ID_KEPT: Duration = Duration::from_secs(7 * DAY.as_secs());
-/// Without an id, the same body is a repetition for this long. Later it is taken to be meant again.
+/// If a request has no id, the same body counts as a repetition for this long. After that, it counts as a new request.
 const BODY_KEPT: Duration = Duration::from_secs(600);
 /// The longest text that is compared with patterns.
 const COMPARED_BYTES_MAX: usize = 4096;
-/// The most values in a large body. An object or a list counts as several, because it takes that much more memory.
+/// A large body may have at most this many values. An object or a list counts as several, because it takes more memory.
 const VALUES_MAX: usize = 2_000_000;
 const VALUES_PER_CONTAINER: usize = 20;
 
 /// A request to a webhook.
 pub(super) struct Payload {
     body: Value,
-    /// What GitHub or GitLab says has happened.
+    /// The type of event that GitHub or GitLab reports.
     event: Option<String>,
     delivery: Delivery,
 }
@@ -77,7 +77,7 @@ impl Payload {
         Ok(Payload { body, event, delivery })
     }
 
-    /// Whether it comes from Alertmanager.
+    /// Whether the request comes from Alertmanager.
     pub(super) fn has_alerts(&self) -> bool {
         self.body["groupKey"].is_string() && self.body["alerts"].is_array()
     }
@@ -143,7 +143,7 @@ fn ignored(reason: Ignored) -> Vec<Selection> {
     vec![Ok(Err(reason))]
 }
 
-/// Parses a body, unless that would take many times its size.
+/// Parses a body. It is refused if the parsed values would take many times as much memory as its text.
 fn parse(json: &[u8]) -> Result<Value, Problem> {
     if json.len() > super::USUAL_BYTES_MAX && json.iter().copied().map(values_for).sum::<usize>() > VALUES_MAX
     {
@@ -171,7 +171,7 @@ fn is_null_commit(commit: &str) -> bool {
     commit.len() >= 40 && commit.bytes().all(|digit| digit == b'0')
 }
 
-/// Whether a webhook is written with deletions in mind. Its filters then decide.
+/// Whether a webhook is configured to handle the deletion of refs. If so, its filters decide whether a deletion starts a run.
 fn asks_for_deletions(webhook: &JobWebhook, event: Option<&str>) -> bool {
     let names_field =
         webhook.conditions.keys().chain(webhook.with.values()).any(|path| is_field(path, "deleted"));
@@ -185,7 +185,8 @@ fn is_field(path: &str, field: &str) -> bool {
     parts(path) == [field]
 }
 
-/// Alertmanager has no ids. It sends the same alerts again at each interval, from each of its peers, and whenever their group changes.
+/// Identifies a delivery by its alerts, because Alertmanager sends no ids. It sends the same alerts again at each interval, from each of
+/// its peers, and whenever their group changes.
 fn delivery_of(alerts: &[&Value]) -> Delivery {
     Delivery { ids: alerts.iter().map(|alert| id_of_alert(alert)).collect(), kept_for: ID_KEPT }
 }
@@ -211,7 +212,7 @@ fn parts(path: &str) -> Vec<String> {
     }
 }
 
-/// What paths refer to.
+/// The parts of a request that the paths in a webhook's definition can refer to.
 struct Fields<'a> {
     body: &'a Value,
     /// The alert that the run is for.
@@ -247,7 +248,7 @@ impl Fields<'_> {
         Ok(Ok(RequestedRun { with, choices, delivery }))
     }
 
-    /// `None` if the field is missing or `null`.
+    /// Returns the field at `path` as text, or `None` if the field is missing or `null`.
     fn text(&self, path: &str) -> Result<Option<String>, Problem> {
         let parts = parts(path);
         let (root, keys) = match self.alert {

@@ -17,7 +17,7 @@ pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
     headers.get(name)?.to_str().ok().map(str::trim).filter(|text| !text.is_empty())
 }
 
-/// Whether the proof of the secret may need the body.
+/// Whether the request has a signature, so that the body may be needed to check the secret.
 pub(super) fn is_signed(headers: &HeaderMap) -> bool {
     ["x-hub-signature-256", "webhook-signature"].iter().any(|name| header(headers, name).is_some())
 }
@@ -41,7 +41,7 @@ fn is_secret(key: &hmac::Key, secret: &str, text: &str) -> bool {
     hmac::verify(key, text.as_bytes(), hmac::sign(key, secret.as_bytes()).as_ref()).is_ok()
 }
 
-/// Standard Webhooks, as GitLab's signing tokens and our own actions of type `webhook` use them.
+/// Checks a signature in the format of Standard Webhooks. GitLab's signing tokens and rscaler's own `webhook` actions use this format.
 fn has_standard_signature(secret: &str, headers: &HeaderMap, body: &[u8], now: Timestamp) -> Option<bool> {
     let id = header(headers, "webhook-id")?;
     let time = header(headers, "webhook-timestamp")?;

@@ -54,7 +54,7 @@ pub(super) struct DecodedRequest {
     /// The label sets of all series.
     sets: String,
     pub(super) rest: Rest,
-    /// For each metric: how many of its samples can't be stored whoever sends them, and why the first can't.
+    /// For each metric: the number of its samples that are invalid, and the reason for the first one.
     pub(super) malformed: BTreeMap<usize, (u32, String)>,
 }
 
@@ -67,7 +67,7 @@ pub(super) struct Series {
     samples: Range<usize>,
 }
 
-/// Why samples can't be stored, whoever sends them.
+/// Why samples are invalid. These reasons do not depend on the sender.
 #[derive(Debug, thiserror::Error)]
 enum Malformed<'a> {
     #[error("a series has no valid `__name__`")]
@@ -162,7 +162,8 @@ fn split<'a>(
     utf8: &Utf8<'a>,
     others: &mut Vec<(&'a str, &'a str)>,
 ) -> Result<(&'a str, Origin<&'a str>), Malformed<'a>> {
-    // `""` points to no memory, and with AVX-512 comparing it takes a hundred times as long as comparing a short text.
+    // Use an empty slice of a real string instead of `""`. `""` points to no memory, and with AVX-512 comparing it takes a hundred times
+    // as long as comparing a short text.
     let absent = &NAME[..0];
     let mut metric = absent;
     let mut origin = Origin { cluster: absent, instance: absent, job: absent, node: absent, host: absent };
@@ -208,7 +209,7 @@ struct Numbered<T> {
 
 impl<T: Copy + Eq + std::hash::Hash> Numbered<T> {
     fn number(&mut self, value: T) -> usize {
-        // The series of a scrape follow each other, and so do those of a metric.
+        // Compare with the last value first, because the series of one scrape, and those of one metric, follow each other.
         if self.all.get(self.last) != Some(&value) {
             self.last = *self.numbers.entry(value).or_insert_with(|| {
                 self.all.push(value);

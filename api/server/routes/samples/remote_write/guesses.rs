@@ -1,4 +1,5 @@
-//! Agents often name their machine like `web01.example.org`. That is the node `web01`, unless another machine has that place already.
+//! Matches fully qualified names to hosts. Agents often call their machine `web01.example.org`. That name is matched to the host `web01`,
+//! unless another fully qualified name is already matched to it.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -8,10 +9,11 @@ use rscaler_state::State;
 
 use super::{Found, LookupContext, counters, own_node_exactly, split_port};
 
-/// After this time without samples, a full name gives up its node. So a machine can move to another domain.
+/// A fully qualified name stays matched to its host until it has had no samples for this long. So a machine can move to another domain.
 const KEPT_FOR: Duration = Duration::from_secs(24 * 3600);
 
-/// The caller's node for a full name, with its cluster. `None` if no node is named like its first part.
+/// Returns the caller's host for a fully qualified name, and that host's cluster. Returns `None` if no host is named like the name's first
+/// part.
 pub(super) fn node_of(
     state: &State,
     (caller, guessed): LookupContext<'_>,

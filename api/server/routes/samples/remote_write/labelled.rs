@@ -1,4 +1,4 @@
-//! Finds where counters of type `remote-write` store series as they come, and forwards those.
+//! Decides where counters of type `remote-write` store the incoming series, and forwards these series.
 
 use std::borrow::Cow;
 use std::net::IpAddr;
@@ -52,7 +52,8 @@ fn resolve_target(
     for host in [node, address, host].into_iter().filter(|host| !host.is_empty()) {
         found = found.or_else(|_| {
             let (name, own) = own_node(state, context, host)?;
-            // Otherwise the admin of a cluster could name a node so that it gets the series of another cluster.
+            // Don't match the host if the series belongs to another cluster. Otherwise the admin of a cluster could name a host so that it
+            // gets that cluster's series.
             let is_named = Name::new(cluster)
                 .is_ok_and(|name| name != own && state.object(Kind::Cluster, &name).is_some());
             let mut same_hostname = state.nodes_at_host(host).filter_map(|other| state.node(other));
@@ -89,7 +90,7 @@ pub(super) struct SeriesToStore<'a> {
     resolved: &'a ResolvedTarget,
     set: Cow<'a, str>,
     pub(super) samples: &'a [Sample],
-    /// Whether the peers store it, and don't only forward it.
+    /// Whether the peers store the series. Otherwise it is only forwarded.
     pub(super) is_kept: bool,
 }
 
@@ -122,13 +123,13 @@ pub(super) struct RemoteWriteCounters {
 /// Why a counter does not take a series.
 enum Refusal {
     Dropped,
-    /// It belongs to none of the counter's clusters.
+    /// The series belongs to none of the counter's clusters.
     NotCovered(NotStored),
     /// The labels that it would get can't be stored.
     InvalidLabels(&'static str),
 }
 
-/// Only a counter of all clusters covers a series without a host.
+/// Whether a counter covers the cluster of a series. A series without a host is covered only by a counter for all clusters.
 fn covers(counter: &Counter, resolved: Option<&ResolvedTarget>) -> bool {
     match resolved.and_then(|resolved| resolved.node.as_ref()) {
         Some((_, cluster)) => counter.covers(cluster),
@@ -141,7 +142,7 @@ fn keeps(counter: &Counter, metric: &str) -> bool {
 }
 
 impl RemoteWriteCounters {
-    /// `None` if there is no such counter.
+    /// Collects the counters of type `remote-write` for a request. Returns `None` if there are none.
     pub(super) fn of(
         request: &Request,
         caller: &Caller,
@@ -182,7 +183,7 @@ impl RemoteWriteCounters {
         !self.counters_by_metric[metric].is_empty()
     }
 
-    /// The series that are stored or forwarded. Counts the samples of all but the stored ones.
+    /// Returns the series that are stored or forwarded. The samples of all series that are not stored are counted in the summary.
     pub(super) fn place<'a>(
         &'a self,
         sent: &'a DecodedRequest,
@@ -213,8 +214,8 @@ impl RemoteWriteCounters {
         placed
     }
 
-    /// Gives a series to the first counter that keeps it and covers its cluster. Rules can put any series on their own hosts, so a
-    /// counter that has no other claim to it gives way to one that has.
+    /// Gives a series to the first counter that keeps it and covers its cluster. Relabelling rules can move any series to a counter's own
+    /// hosts. So a counter that gets the series only through such rules gives way to one that matches it as it was sent.
     fn place_one<'a>(
         &'a self,
         sent: &'a DecodedRequest,
@@ -243,13 +244,13 @@ impl RemoteWriteCounters {
                     continue;
                 }
             };
-            // A series that was sent for no host is taken from no cluster.
+            // Any counter may take a series that was sent without a host, because no cluster loses it.
             let is_hostless = sender.is_none_or(|sender| sender.node.is_none());
             let has_claim = covers_sender || is_hostless || self.names_host(sent, position, place.resolved);
             match &fallback {
                 None if has_claim => return Ok(place),
                 None => fallback = Some(place),
-                // Within its own clusters, the earlier counter takes nothing from anybody.
+                // The earlier counter also covers this host, so its match takes the series from no other cluster.
                 Some(first) if covers(&self.counters[first.counter_index].1, Some(place.resolved)) => {
                     if has_claim {
                         break;
@@ -306,7 +307,7 @@ impl RemoteWriteCounters {
     /// Whether the sender itself has named the host of `resolved` in a label.
     fn names_host(&self, sent: &DecodedRequest, position: usize, resolved: &ResolvedTarget) -> bool {
         let series = &sent.series[position];
-        // Not the job: many hosts share one, so a host that is named after it would get the series of them all.
+        // Ignore the label `job`. Many hosts share one job, so a host that is named after it would get the series of them all.
         let Origin { instance, node, host, .. } = &sent.origins[series.origin];
         [instance, node, host].iter().any(|value| resolved.is_named_in(value))
             || read_set(sent.set(series)).1.iter().any(|(_, value)| resolved.is_named_in(value))
@@ -333,8 +334,8 @@ impl RemoteWriteCounters {
         }
     }
 
-    /// Stores descriptions that are missing. Agents repeat theirs, so one command is enough for each request. They count for all
-    /// clusters, so they need the right for all.
+    /// Stores the metric descriptions that are missing. One command for each request is enough, because agents send their descriptions
+    /// again. Descriptions apply to all clusters, so the caller needs the right for all.
     pub(super) async fn describe(
         &self,
         request: &Request,

@@ -41,7 +41,7 @@ struct WriteSummary {
     total: SamplesPushed,
     /// How many of the dropped samples are no loss: no counter wants them, or they were stored before.
     harmless: u32,
-    /// The first sample that no counter wants. That is no mistake, and must not hide one.
+    /// Describes the first sample that no counter is configured to store. It is kept apart from errors, so that it can't hide a real one.
     unwanted: Option<String>,
     /// The first conflict between counters of different clusters. The sample is stored, but one of them lacks it.
     conflict: Option<String>,
@@ -139,7 +139,7 @@ async fn receive(mut request: Request) -> Answer {
     reply::json(status, &SamplesPushed { not_kept: total.not_kept.or(unwanted), ..total })
 }
 
-/// Whether a person has chosen what is stored. Such a counter may also only forward.
+/// Whether a counter of type `remote-write` exists. A person has then chosen what is stored, and may have chosen to only forward samples.
 fn takes_all(state: &State) -> bool {
     !counters(state, |source| matches!(source, CounterSource::RemoteWrite(_))).is_empty()
 }
@@ -224,7 +224,7 @@ fn look_up<N, T>(handle: &Handle, names: &[N], find: impl Fn(&State, &N) -> T) -
 /// What the search for the node of a series needs: the sender, and the full names that nodes are known by.
 type LookupContext<'a> = (&'a Caller, &'a GuessedNames);
 
-/// The caller's node with this name or hostname, with its cluster.
+/// Finds a host that the caller may operate by its name or hostname, and returns it with its cluster.
 fn own_node(state: &State, context @ (caller, _): LookupContext<'_>, host: &str) -> Found<Name> {
     own_node_exactly(state, caller, host).or_else(|why| {
         let host = host.trim_end_matches('.').to_ascii_lowercase();

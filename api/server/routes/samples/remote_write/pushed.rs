@@ -1,4 +1,4 @@
-//! Finds where counters of type `push` store the metrics of their names.
+//! Matches incoming metrics to the `push` counters of the same name, and decides where their series are stored.
 
 use std::fmt::Write as _;
 use std::ops::Range;
@@ -28,8 +28,8 @@ pub(super) struct Pushed {
 }
 
 impl Pushed {
-    /// Counts the samples that are left out. With `has_others`, counters of type `remote-write` get the request too, and say what
-    /// nobody wants. They also take series of no node.
+    /// Finds the series that `push` counters store, and counts the samples that are left out. With `has_others`, counters of type
+    /// `remote-write` get the request too. They then report the unwanted samples, and also take the series that belong to no host.
     pub(super) fn of(
         request: &Request,
         caller: &Caller,
@@ -57,7 +57,7 @@ impl Pushed {
             match refusal {
                 NotStored::Unwanted(_) if has_others => {}
                 NotStored::Invalid(_) if has_others && pushed.nodes[series.origin].is_err() => {}
-                // Most metrics of an agent have no counter. That is no mistake, and must not hide one.
+                // Most metrics of an agent have no counter. Count them as skipped, so that they can't hide a real error.
                 NotStored::Unwanted(why) => summary.skip(count, || describe(why)),
                 NotStored::Invalid(why) => summary.lose(count, || describe(why)),
             }
@@ -69,7 +69,7 @@ impl Pushed {
         self.counters[metric].is_some()
     }
 
-    /// `labels` is a buffer that can be used again.
+    /// Finds where one series is stored. `labels` is a buffer that is reused between calls.
     fn place<'a>(
         &mut self,
         sent: &'a DecodedRequest,
@@ -113,7 +113,8 @@ impl Pushed {
                 let row = |value| Row { series: keys.len(), at: sample.at, value };
                 match sample.value {
                     value if value.is_finite() => rows.push(row(value)),
-                    // That is a stale marker, which also comes if a target can't be reached, or a quantile of nothing.
+                    // NaN is either a stale marker, which agents also send if a target can't be reached, or a quantile without
+                    // observations.
                     value if value.is_nan() => rows.push(row(UNMEASURED)),
                     _ => summary.lose(1, || format!("`{counter}` of `{node}`: its value is infinite")),
                 }
@@ -172,7 +173,7 @@ pub(super) fn write_instance<'a>(
     labels.sort_unstable();
     for (position, (name, value)) in labels.iter().enumerate() {
         out.push(if position == 0 { '{' } else { ',' });
-        // Other names are quoted, so that none can pass for several labels.
+        // Quote a name with special characters, so that it can't be mistaken for several labels.
         if name.bytes().all(|byte| byte.is_ascii_graphic() && !br#",="{}\"#.contains(&byte)) {
             out.push_str(name);
         } else {
@@ -184,7 +185,7 @@ pub(super) fn write_instance<'a>(
     out.extend(labels.first().map(|_| '}'));
 }
 
-/// Formatting takes several times as long as copying, and few texts need it.
+/// Appends a text in quotes. It copies the text if nothing needs escaping, because formatting takes several times as long.
 fn push_quoted(text: &str, out: &mut String) {
     if text.bytes().all(|byte| (b' '..=b'~').contains(&byte) && byte != b'"' && byte != b'\\') {
         out.extend(["\"", text, "\""]);

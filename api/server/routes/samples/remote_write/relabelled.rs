@@ -11,21 +11,21 @@ use super::decode::{DecodedRequest, Origin, fits};
 /// The names of the parts of an [`Origin`].
 const ORIGIN: Origin<&str> =
     Origin { cluster: "cluster", instance: "instance", job: "job", node: "node", host: "host" };
-/// The most bytes in the new label sets of a request. Rules may make them much longer than they were sent.
+/// The new label sets of a request may have at most this many bytes, because rules can make them much longer than they were sent.
 const BYTES_MAX: usize = 64 << 20;
 
 /// The index of an origin and a label set, or why a series can't be stored.
 type Series = Result<(usize, String), &'static str>;
 
-/// A request as one counter sees it.
+/// The series of a request after one counter's relabelling rules were applied.
 pub(super) struct Relabelled {
     pub(super) origins: Vec<Origin<String>>,
-    /// For each series of the request. `None` if it is dropped.
+    /// The result for each series of the request. It is `None` if the rules drop the series.
     pub(super) series: Vec<Option<Series>>,
 }
 
 impl Relabelled {
-    /// `None` if the counter has no rules.
+    /// Applies a counter's relabelling rules to a request. Returns `None` if the counter has no rules.
     pub(super) fn of(filter: &MetricFilter, sent: &DecodedRequest) -> Option<Relabelled> {
         filter.relabelling().rules().first()?;
         let mut splitter = Splitter::default();

@@ -9,9 +9,9 @@ use rscaler_types::Problem;
 /// The largest body, before and after it is decompressed.
 pub(super) const BODY_BYTES_MAX: usize = 8 << 20;
 pub(super) const SAMPLES_MAX: usize = 100_000;
-/// The most labels of one series.
+/// A series may have at most this many labels.
 pub(super) const LABELS_MAX: usize = 1024;
-/// The most descriptions of metrics that are taken from one request.
+/// At most this many metric descriptions are taken from one request.
 const METADATA_MAX: usize = 4096;
 
 /// The numbers of fields: of a request, of a series, and of a label.
@@ -50,7 +50,7 @@ struct Metadata {
 const KINDS: [&str; 8] =
     ["unknown", "counter", "gauge", "histogram", "gaugehistogram", "summary", "info", "stateset"];
 
-/// What a request has beside its series.
+/// The parts of a request other than the labels of its series.
 #[derive(Debug, Default)]
 pub(super) struct Rest {
     /// The samples of all series.
@@ -121,7 +121,7 @@ pub(super) fn read<'a>(
 pub(super) fn next_field<'a>(rest: &mut &'a [u8]) -> Result<Option<(u32, &'a [u8])>, Problem> {
     match **rest {
         [] => Ok(None),
-        // A sample comes with about eight fields, and nearly all have a key and a length of one byte each.
+        // This is a fast path. Each sample comes with about eight fields, and nearly all have a key and a length of one byte each.
         [key @ 8..0x80, length @ ..0x80, ref after @ ..]
             if key & 7 == WireType::LengthDelimited as u8
                 && let Some((bytes, after)) = after.split_at_checked(length.into()) =>
@@ -162,7 +162,7 @@ fn label(mut fields: &[u8]) -> Result<Label<'_>, Problem> {
 
 #[inline(always)]
 fn sample(bytes: &[u8]) -> Result<Sample, Problem> {
-    // Nearly all have just their two fields, in order.
+    // This is a fast path. Nearly all samples have exactly their two fields, in order.
     if let [0x09, a, b, c, d, e, f, g, h, 0x10, ref rest @ ..] = *bytes
         && let mut rest = rest
         && let Ok(at) = encoding::decode_varint(&mut rest)
@@ -177,7 +177,7 @@ fn sample(bytes: &[u8]) -> Result<Sample, Problem> {
 pub(super) struct Utf8<'a>(&'a str);
 
 impl<'a> Utf8<'a> {
-    /// `plain` is the request that has the labels.
+    /// Checks the labels of one series. `plain` is the decompressed request that contains them.
     pub(super) fn of(plain: &'a [u8], labels: &[Label<'a>]) -> Utf8<'a> {
         Utf8(text_of_labels(plain, labels).unwrap_or_default())
     }
@@ -197,7 +197,7 @@ fn text_of_labels<'a>(plain: &'a [u8], labels: &[Label<'a>]) -> Option<&'a str> 
     str::from_utf8(plain.get(range_in(plain, first)?.start..range_in(plain, last)?.end)?).ok()
 }
 
-/// The indexes of `part`, if it is a slice of `whole`. Otherwise they are out of its bounds.
+/// Returns the position of `part` in `whole`. If `part` is not a slice of `whole`, the result is `None` or out of bounds.
 #[inline(always)]
 fn range_in(whole: &[u8], part: &[u8]) -> Option<std::ops::Range<usize>> {
     let start = part.as_ptr().addr().checked_sub(whole.as_ptr().addr())?;

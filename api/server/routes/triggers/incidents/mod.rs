@@ -26,9 +26,9 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
 
-/// The most alerts that are shown with an incident.
+/// An incident shows at most this many alerts.
 const ALERTS_MAX: usize = 100;
-/// A little less than the longest value in a selector.
+/// The limit for a label value in an incident's selector. It is a little less than the longest value that a selector allows.
 const VALUE_BYTES_MAX: usize = 240;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -126,7 +126,8 @@ fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> I
     let notified: BTreeSet<Name> = sent.filter_map(|message| Name::new(&message.text).ok()).collect();
     let repair = stored.entries_of(EntryKind::Repair).next_back();
     let mut selector = selector(stored);
-    // A shared incident may be left with one check. Its mute must not silence the next check that fails.
+    // Narrow the selector to the one check that is failing. Otherwise a mute of a shared incident would also silence the next check that
+    // fails.
     if stored.is_of_check || firing.len() == 1 && causes::has_own_incident(state, trigger, &firing[0].alert) {
         selector.0.extend(conditions_of_check(firing.first().map_or(alert, |active| &*active.alert)));
     }
@@ -212,7 +213,8 @@ fn conditions_of_check(alert: &rscaler_model::Alert) -> Vec<(String, LabelCondit
     let mut conditions = Vec::new();
     for &label in labels {
         let Some(value) = alert.labels.get(label) else { continue };
-        // The condition on `node` says the same, and only that one follows a rename.
+        // Skip an `instance` that equals the host's name. The condition on `node` selects the same alerts, and only that condition is
+        // updated if the host is renamed.
         if label == "instance" && alert.node.as_ref().is_some_and(|node| node.as_str() == value) {
             continue;
         }
@@ -279,7 +281,7 @@ async fn act(mut request: Request, command: fn(u64, String) -> Command) -> Answe
     let (id, _) = named(&request, OPERATE)?;
     let Acknowledge { note } = request.json_or_default().await?;
     request.submit(0, command(id, note)).await?;
-    // The command is committed, even if this peer does not catch up in time.
+    // Wait until this peer has applied the command. An error is ignored, because the command is already committed.
     let _ = request.ctx.handle().linearize().await;
     one(request).await
 }

@@ -34,7 +34,7 @@ pub(super) struct Search {
     trigger: Option<Name>,
     node: Option<Name>,
     cluster: Option<Name>,
-    /// In lower case.
+    /// The words to search for, in lower case.
     words: Vec<String>,
 }
 

@@ -17,8 +17,8 @@ use crate::routes::fleet::history::boots::{self, Boot};
 use crate::routes::fleet::history::changes::{History, Position};
 use crate::routes::fleet::history::fold::Absence;
 
-/// The most changes before the condition held, until it fired, and afterwards. Each period has its own share, so that later
-/// work never displaces the cause.
+/// A timeline shows at most this many changes in each of three periods: before the condition held, until the trigger fired, and
+/// afterwards. Separate limits keep later changes from displacing the cause.
 const CHANGES_MAX: usize = 20;
 
 fn line(at: impl Into<Time>, kind: &str, text: String) -> IncidentEntry {
@@ -35,7 +35,8 @@ fn line(at: impl Into<Time>, kind: &str, text: String) -> IncidentEntry {
     }
 }
 
-/// Only the alert of a condition on a counter has a summary that rscaler has written. Other summaries are people's templates.
+/// Rewords the comparison in an alert's summary. This applies only to conditions on a counter, because all other summaries come from
+/// users' templates.
 pub(super) fn readable_comparison(incident: &Incident, text: &str) -> Option<String> {
     if !incident.alert.labels.contains_key("counter") {
         return None;
@@ -43,7 +44,7 @@ pub(super) fn readable_comparison(incident: &Incident, text: &str) -> Option<Str
     readable(text, old_wording::comparison)
 }
 
-/// From the day before the incident until just after its end.
+/// Returns the time range of the timeline: from the day before the incident until just after its end.
 fn times_of(incident: &Incident) -> Range<Timestamp> {
     incident.began - DAY..incident.end.map_or(Timestamp(i64::MAX), |(ended, _)| just_after(ended))
 }
@@ -52,7 +53,7 @@ fn just_after(at: Timestamp) -> Timestamp {
     Timestamp(at.0.saturating_add(1))
 }
 
-/// The reboots of its host, which are read without the lock of the state.
+/// Returns the reboots of the incident's host. They are read without the lock of the state.
 pub(super) async fn boots_of(request: &Request, incident: &Incident) -> Result<Vec<Boot>, Problem> {
     match &incident.alert.node {
         Some(host) => boots::read(request, host, times_of(incident)).await,
@@ -60,7 +61,7 @@ pub(super) async fn boots_of(request: &Request, incident: &Incident) -> Result<V
     }
 }
 
-/// The history of its host or cluster, with the releases of the cluster and the edits of its trigger.
+/// Returns the history of the incident's host or cluster, with the cluster's releases and the edits of the incident's trigger.
 fn history_of<'a>(
     state: &'a State,
     caller: &'a Caller,
@@ -81,7 +82,7 @@ fn history_of<'a>(
     history
 }
 
-/// Oldest first.
+/// Returns the changes that the incident's timeline shows, oldest first.
 fn changes_in(history: &History<'_>, incident: &Incident) -> Vec<IncidentEntry> {
     let times = times_of(incident);
     let bounds = [times.start, just_after(incident.began), just_after(incident.fired), times.end];
@@ -152,7 +153,8 @@ fn sort_key(kind: EntryKind) -> (EntryKind, u8) {
     if kind == EntryKind::Evidence { (EntryKind::Fired, 1) } else { (kind, 0) }
 }
 
-/// An incident stores the completed releases of its whole cluster. While the run is kept, it has more details.
+/// An incident stores the completed releases of its whole cluster. This adds details from a release's run to such an entry, if the run is
+/// still stored.
 fn release_in_detail(
     state: &State,
     history: &History<'_>,

@@ -29,7 +29,7 @@ struct Known {
     unit: String,
 }
 
-/// `declared_unit` gives the unit of a metric that is a counter.
+/// Returns the title and the unit of a measure. `declared_unit` gives the unit of a metric that is a counter.
 pub(super) fn heading_of(
     measure: &Measure,
     declared_unit: &dyn Fn(&str) -> Option<String>,
@@ -70,7 +70,7 @@ impl Known {
         self.shape.skeleton == shape.skeleton && windows_fit && self.shape.matchers.is_subset(&shape.matchers)
     }
 
-    /// The title, with what this use of the formula has chosen: `CPU (web01) over 5m`.
+    /// Returns the title with the selector and range that this use of the formula has, such as `CPU (web01) over 5m`.
     fn title_for(&self, shape: &Shape) -> String {
         let added = shape.matchers.difference(&self.shape.matchers).filter(|(.., value)| !value.is_empty());
         let added = added

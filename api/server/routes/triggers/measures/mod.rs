@@ -47,13 +47,14 @@ impl IncidentCriterion {
         }
     }
 
-    /// Empty if the expression is too long or too deep to be narrowed. The rest of the incident is still worth showing.
+    /// Returns the measures of the incident. The list is empty if the expression is too long or too deep to be narrowed to the alert, so
+    /// that the rest of the incident can still be shown.
     pub(super) fn measures(&self) -> Vec<TriggerMeasure> {
         let Some(criterion) = &self.criterion else { return Vec::new() };
         let narrowed =
             drafts_of(criterion).and_then(|all| all.into_iter().map(|draft| self.narrowed(draft)).collect());
         let mut measures: Vec<TriggerMeasure> = narrowed.unwrap_or_default();
-        // Of several counters, that of the alert comes first.
+        // If the trigger has several counters, put the alert's counter first.
         measures.sort_by_key(|measure| measure.title != self.alert.label("counter"));
         measures
     }
@@ -94,9 +95,9 @@ impl IncidentCriterion {
 /// A measure before it is narrowed to an alert.
 struct Draft {
     shown: TriggerMeasure,
-    /// Its PromQL without the conditions beside it, which may hide the time before an alert.
+    /// The measure's PromQL without the conditions that accompany it. Those could hide the values from before an alert.
     unguarded: String,
-    /// Whether alerts have the labels of its series.
+    /// Whether the alerts get their labels from this measure's series.
     labels_results: bool,
 }
 

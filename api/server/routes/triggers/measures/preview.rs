@@ -22,7 +22,7 @@ use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 
-/// The same limit as for a stored trigger.
+/// An expression may have at most this many bytes, as in a stored trigger.
 const EXPR_BYTES_MAX: usize = 48 << 10;
 const CONDITIONS_MAX: usize = 16;
 const CLUSTERS_MAX: usize = 100;
