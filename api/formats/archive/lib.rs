@@ -12,25 +12,24 @@ use std::sync::Arc;
 use flate2::read::MultiGzDecoder;
 use tar::{Archive, EntryType};
 
-/// The size of all files of a version, in bytes.
+/// The files of a version may have at most this many bytes in total.
 pub const BYTES_MAX: u64 = 512 << 20;
 /// How many files, directories and links a version may have.
 pub const ENTRIES_MAX: usize = 50_000;
-/// The longest path, and the longest target of a link.
+/// A path, and the target of a link, may each have at most this many bytes.
 const PATH_BYTES_MAX: usize = 1024;
-/// The most bytes of headers for one entry. They are limited because they are read into memory.
+/// The headers of one entry may have at most this many bytes, because they are read into memory.
 const HEADER_BYTES_MAX: u64 = 64 << 10;
-/// Through how many links a path may lead, as on Linux.
+/// A path may lead through at most this many symbolic links, as on Linux.
 const LINKS_IN_A_ROW_MAX: usize = 40;
 
 /// A file, a directory or a symbolic link of a project.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Entry {
-    /// From the project's root, without `.` and `..`.
+    /// The path is relative to the project's root, and contains no `.` or `..`.
     pub path: PathBuf,
     /// The permissions, at most `0o777`.
     pub mode: u32,
-    /// What it is.
     pub kind: EntryKind,
 }
 
@@ -41,7 +40,7 @@ impl Entry {
     }
 }
 
-/// What an [`Entry`] is.
+/// The file type of an [`Entry`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum EntryKind {
     /// A file of this many bytes.
@@ -107,7 +106,7 @@ pub fn totals(entries: &[Entry]) -> (u32, u64) {
 /// Checks the number of entries and the size of their files.
 ///
 /// # Errors
-/// One of them is too large for a project.
+/// The number or the size exceeds the limit for a project.
 pub fn check_size(entries: usize, bytes: u64) -> io::Result<()> {
     if entries > ENTRIES_MAX {
         return Err(refused(format!("a project has at most {ENTRIES_MAX} files and directories")));
@@ -150,7 +149,7 @@ fn check_paths(entries: &[Entry]) -> io::Result<()> {
     if let Some(twice) = entries.iter().find(|entry| kinds.insert(&*entry.path, &entry.kind).is_some()) {
         return Err(refused(format!("it has {} twice", twice.path.display())));
     }
-    // Paths are sorted by their parts, so what is below an entry follows it at once.
+    // Paths are sorted by their components, so the entries below a path come directly after that path.
     let pairs = kinds.iter().zip(kinds.keys().skip(1));
     for ((path, kind), next) in pairs {
         if **kind != EntryKind::Directory && next.starts_with(path) {
@@ -193,7 +192,7 @@ fn leads_outside(link: &Path, links: &BTreeMap<&Path, &Path>) -> bool {
         if let Some(target) = links.get(&*at) {
             followed += 1;
             if followed > LINKS_IN_A_ROW_MAX {
-                // The kernel gives up here, too.
+                // The kernel also stops after this many links, so the path can't lead outside.
                 return false;
             }
             at.pop();

@@ -14,16 +14,16 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use rscaler_model::ProjectVersion;
 
-/// The most that goes into one piece, before it is compressed.
+/// One piece holds at most this many bytes before compression.
 const PIECE_BYTES: usize = 1 << 20;
-/// About one of this many names ends a piece.
+/// On average, a piece ends after this many entries. Their names decide where it ends.
 const ENTRIES_PER_PIECE: u64 = 64;
 
 /// The entries below `root`, in the order of their names. Follows no link. Leaves out sockets and the like, as git does, and
 /// the paths for which `is_left_out` says so.
 ///
 /// # Errors
-/// Something can't be read, or there is too much for a project.
+/// An entry can't be read, or the entries exceed the limits for a project.
 pub fn list(root: &Path, mut is_left_out: impl FnMut(&Path) -> io::Result<bool>) -> io::Result<Vec<Entry>> {
     let mut entries = Vec::new();
     let mut bytes = 0;

@@ -65,18 +65,18 @@ impl Metric {
         }
     }
 
-    /// Whether this number of this MBean means what the metric's name says.
+    /// Returns whether this value of this MBean has the meaning that the metric's name implies.
     fn is_true_of(&self, mbean: &ObjectName<'_>, number: f64) -> bool {
         if self.name.starts_with("jvm_gc_") {
             // ZGC and Shenandoah have an MBean for their pauses, and one for whole cycles.
             return self.name.starts_with("jvm_gc_cycle") == mbean.get("name").ends_with(" Cycles");
         }
-        // -1 says that something is not known, such as the threads of a connector with a shared pool.
+        // An MBean reports -1 for an unknown value, such as the threads of a connector with a shared pool. Only memory metrics keep it.
         number >= 0.0 || self.name.starts_with("jvm_memory_")
     }
 }
 
-/// The metrics that a counter wants.
+/// The built-in metrics that one counter collects.
 #[derive(Debug)]
 pub struct Builtin {
     request: Request,
@@ -85,7 +85,7 @@ pub struct Builtin {
 }
 
 impl Builtin {
-    /// Asks only for MBeans of which `wants` accepts a metric, and always for the start of the JVM.
+    /// Builds a request for the MBeans that have a metric which `wants` accepts. The start time of the JVM is always requested.
     pub fn new(wants: impl Fn(&str) -> bool) -> Builtin {
         let finds_deadlocks = DEADLOCKED.into_iter().any(&wants);
         let counts_states = wants(STATE);
@@ -145,7 +145,7 @@ impl Builtin {
 /// The labels that distinguish the MBeans of a pattern.
 fn labels(labelling: &'static str, mbean: &ObjectName<'_>) -> Vec<(&'static str, String)> {
     let name = mbean.get("name");
-    // A Tomcat has the domain of its engine, and a JVM may have several.
+    // The domain of a Tomcat's MBeans is the name of its engine. One JVM may run several Tomcats.
     let is_usual = matches!(mbean.domain, "Catalina" | "Tomcat");
     let domain = ("domain", if is_usual { String::new() } else { mbean.domain.to_string() });
     let application = [("host", mbean.get("host")), ("context", mbean.get("context")), domain.clone()];
@@ -171,7 +171,7 @@ fn labels(labelling: &'static str, mbean: &ObjectName<'_>) -> Vec<(&'static str,
     }
 }
 
-/// What [`runtime_info`] needs. It is large, and the same for a whole run of a JVM.
+/// Returns the request whose answer [`runtime_info`] reads. That answer is large, and does not change while the JVM runs.
 pub fn runtime_request() -> Request {
     let attributes = vec!["SystemProperties".to_string()];
     let selections = vec![Selection { pattern: "java.lang:type=Runtime".to_string(), attributes }];
@@ -197,7 +197,7 @@ fn system_property<'a>(answer: &'a Answer, key: &str) -> &'a str {
     found.map_or("unknown", |value| value.text.as_str())
 }
 
-/// What one of these metrics measures. `None` for other names.
+/// Returns the description of a built-in metric, or `None` if no built-in metric has this name.
 pub fn metadata(metric: &str) -> Option<Metadata> {
     let help = match metric {
         STATE => "Threads in a state.",

@@ -1,7 +1,7 @@
-//! Turns the values of MBeans into the metrics of Prometheus's JMX exporter. No I/O.
+//! Turns the values of MBeans into the metrics of Prometheus's JMX exporter. This crate does no I/O.
 //!
-//! [`builtin`] has what every JVM and Tomcat yield, and [`Rules`] what a counter adds. Each makes a [`Request`], and reads its
-//! [`Answer`].
+//! [`builtin`] has the standard metrics of every JVM and of Tomcat. [`Rules`] has the metrics that a counter's own rules add. Each of the
+//! two builds a [`Request`], and converts its [`Answer`].
 
 pub mod builtin;
 mod name;
@@ -17,7 +17,7 @@ use rscaler_labels::{Labels, Metadata};
 pub use name::{ObjectName, unquoted};
 pub use rules::Rules;
 
-/// What to read of a JVM.
+/// Says which values to read from a JVM.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Request {
     /// The MBeans and their attributes.
@@ -33,7 +33,7 @@ pub struct Request {
 /// Attributes of the MBeans that match a name or a pattern.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Selection {
-    /// The name or the pattern.
+    /// The name of an MBean, or a pattern that matches several names.
     pub pattern: String,
     /// The attributes to read, or all if the list is empty. It is not an error if an MBean lacks one.
     pub attributes: Vec<String>,
@@ -42,13 +42,13 @@ pub struct Selection {
 /// A JVM's response to a request.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Answer {
-    /// Each MBean once, with the first selection that matches it.
+    /// Each MBean is listed once, with the first selection that matches it.
     pub mbeans: Vec<Mbean>,
-    /// How many threads are deadlocked: in all, and on monitors alone.
+    /// The number of all deadlocked threads, and the number of those that are deadlocked on monitors alone.
     pub deadlocked: Option<[u32; 2]>,
     /// How many threads are in each state that occurs.
     pub states: BTreeMap<String, u32>,
-    /// The first reason why a part is missing.
+    /// If parts of the answer are missing, this is the reason for the first of them.
     pub problem: Option<String>,
 }
 
@@ -59,22 +59,22 @@ pub struct Mbean {
     pub selection: usize,
     /// The MBean's name, with its keys in the order in which it was registered.
     pub name: String,
-    /// Composite and tabular data is taken apart. Lists are left out.
+    /// Composite and tabular attributes are split into single values. Lists are left out.
     pub values: Vec<Value>,
 }
 
-/// A plain attribute, or a plain part of one.
+/// An attribute with a single value, or a single value within a composite or tabular attribute.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Value {
-    /// The names and values of the index of each table that it is in.
+    /// The index columns, as names and values, of each table row that contains this value.
     pub row: Vec<(String, String)>,
-    /// The attribute and the parts that it is in, from the outside in.
+    /// The names of the attribute and of the parts that contain this value, the outermost first.
     pub path: Vec<String>,
-    /// Its own name.
+    /// The name of the value itself, without `path`.
     pub name: String,
     /// The value as Java prints it. A date is a number of seconds.
     pub text: String,
-    /// What the text stands for.
+    /// Says whether `text` is a number, a boolean or other text.
     pub kind: ValueKind,
 }
 
@@ -85,7 +85,7 @@ pub enum ValueKind {
     Number,
     /// `true` or `false`.
     Flag,
-    /// Any other text, also one of digits.
+    /// Any other text, even if it consists of digits.
     Text,
 }
 
@@ -106,6 +106,6 @@ pub struct Metrics {
     pub samples: Vec<(Labels, f64)>,
     /// What the metrics measure.
     pub metadata: Vec<Metadata>,
-    /// Why some are missing.
+    /// If some metrics are missing, this is the reason.
     pub problem: Option<String>,
 }

@@ -1,16 +1,16 @@
 //! The names of MBeans.
 
-/// A name or a pattern, in its parts.
+/// The name of an MBean, or a pattern for names, split into its domain and its keys.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ObjectName<'a> {
-    /// What stands before the colon.
+    /// The text before the colon.
     pub domain: &'a str,
     /// The keys with their values, in their order. A value keeps its quotes.
     pub keys: Vec<(&'a str, &'a str)>,
 }
 
 impl<'a> ObjectName<'a> {
-    /// Splits any text. Commas separate keys only outside of quotes.
+    /// Parses a name, and never fails. Commas separate keys only outside of quotes.
     pub fn parse(name: &'a str) -> ObjectName<'a> {
         let (domain, keys) = name.split_once(':').unwrap_or((name, ""));
         let mut is_quoted = false;

@@ -5,7 +5,7 @@
 use fancy_regex::{Captures, Regex, RegexBuilder};
 
 const COMPILED_BYTES_MAX: usize = 1 << 20;
-/// Enough for a pattern that looks ahead and has several `.*`, on the longest name of an MBean.
+/// Limits backtracking. This is enough to match a pattern with a lookahead and several `.*` against the longest name of an MBean.
 const BACKTRACKS_MAX: usize = 200_000;
 
 /// What is wrong with a pattern, or with a text that refers to its groups.
@@ -23,7 +23,7 @@ pub(crate) enum PatternError {
     UnknownGroupNumber { number: usize },
 }
 
-/// Compiles a pattern that may match anywhere in a line. Of several places, the last counts, as in the JMX exporter.
+/// Compiles a pattern that may match anywhere in a line. If it matches in several places, the last one is used, as in the JMX exporter.
 pub(crate) fn compile(pattern: &str) -> Result<Regex, PatternError> {
     RegexBuilder::new(&format!("^.*(?:{}).*$", translate(pattern)))
         .delegate_size_limit(COMPILED_BYTES_MAX)
@@ -32,7 +32,7 @@ pub(crate) fn compile(pattern: &str) -> Result<Regex, PatternError> {
         .map_err(PatternError::InvalidRegex)
 }
 
-/// Rewrites what Java and the crate `regex` read differently.
+/// Rewrites the parts of a Java pattern that the crate `regex` would read differently.
 fn translate(pattern: &str) -> String {
     let mut out = String::new();
     let mut chars = pattern.chars();
@@ -42,7 +42,7 @@ fn translate(pattern: &str) -> String {
             continue;
         }
         match chars.next() {
-            // Java's classes have only ASCII.
+            // In Java, these character classes match only ASCII.
             Some('w') => out += "[0-9A-Za-z_]",
             Some('W') => out += "[^0-9A-Za-z_]",
             Some('d') => out += "[0-9]",
@@ -74,7 +74,7 @@ enum Piece {
 }
 
 impl Template {
-    /// `$12` is the group 12 if the pattern has one, and otherwise the first group and a 2.
+    /// Parses a replacement text. `$12` means group 12 if the pattern has that group, and otherwise group 1 followed by the digit 2.
     pub(crate) fn new(text: &str, pattern: &Regex) -> Result<Template, PatternError> {
         let mut pieces = Vec::new();
         let mut chars = text.chars().peekable();

@@ -35,7 +35,7 @@ struct Rule {
     labels: Vec<(Template, Template)>,
 }
 
-/// A series before its metric has a type.
+/// A series that a rule has produced, before the type of its metric is decided.
 struct Series {
     name: String,
     labels: Labels,
@@ -63,7 +63,7 @@ struct InvalidField {
 #[derive(Debug, thiserror::Error)]
 #[error("the pattern of rule {rule_number} takes too long on `{line:.200}`")]
 struct PatternTooSlow {
-    /// Counted from 1.
+    /// The position of the rule, counted from 1.
     rule_number: usize,
     line: String,
 }
@@ -92,7 +92,7 @@ impl Rules {
     /// # Errors
     /// The JSON pointer to the first wrong field of a rule, and what is wrong.
     pub fn new(counter: &JvmCounter) -> Result<Rules, (String, String)> {
-        // Without rules, the MBeans that are named get the exporter's own names.
+        // If a counter includes MBeans but has no rules, a default rule gives their metrics the exporter's default names.
         let usual = (counter.rules.is_empty() && !counter.include.is_empty()).then(JvmRule::default);
         let mut rules = Vec::new();
         for (position, rule) in counter.rules.iter().chain(&usual).enumerate() {
@@ -230,7 +230,7 @@ impl<'a> Placed<'a> {
         Placed { domain: name.domain, keys, value }
     }
 
-    /// `domain<key=value, key=value><part, part>`
+    /// Returns the text `domain<key=value, key=value><part, part>` for this value.
     fn prefix(&self) -> String {
         let mut prefix = format!("{}<", self.domain);
         for (position, (key, value)) in self.keys.iter().enumerate() {

@@ -29,7 +29,7 @@ const CACHE_BYTES_MAX: u64 = 8 << 20;
 const SCRIPTS_EXPECTED: usize = 256;
 
 type ScriptHash = Vec<u8>;
-/// `None` if the script can't be parsed within the limits.
+/// The analysis is `None` if the script can't be parsed within the limits.
 type Analysis = Option<Arc<Usages>>;
 
 static PROGRAM: OnceLock<&'static str> = OnceLock::new();
@@ -50,7 +50,8 @@ impl Weighter<ScriptHash, Analysis> for ByBytes {
     }
 }
 
-/// Names the program that calls [`run`] for [`COMMAND`]. A process that names none, such as a test, parses on a thread, without limits.
+/// Sets the program that is started as the child process. It must call [`run`] for [`COMMAND`]. If no program is set, as in a test,
+/// scripts are parsed on a thread, without limits.
 pub fn use_program(path: &'static str) {
     PROGRAM.get_or_init(|| path);
 }
@@ -63,7 +64,7 @@ pub fn run() -> ExitCode {
         (Resource::Cpu, CPU_SECONDS_MAX),
         (Resource::Core, 0),
     ] {
-        // This fails if the limit is lower already.
+        // The error is ignored, because the call fails if the limit is already lower.
         let _ = setrlimit(resource, Rlimit { current: Some(limit), maximum: Some(limit) });
     }
     let Ok(script) = io::read_to_string(io::stdin()) else { return ExitCode::FAILURE };

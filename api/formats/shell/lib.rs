@@ -1,7 +1,7 @@
-//! Finds out how a script uses a variable: whether it provides for a missing value, and whether it has a default.
+//! Finds out how a script uses a variable: whether it handles a missing value, and whether it has a default.
 //!
-//! Start reading at [`examine`]. `brush-parser` parses the script in a [`child`] process, and `flow` follows its branches. The
-//! results may improve with any release, so the state machine must never use them.
+//! Start reading at [`examine`]. `brush-parser` parses the script in a [`child`] process, and `flow` follows its branches. The results may
+//! improve with any release, so the state machine must never use them.
 
 pub mod child;
 mod flow;
@@ -17,16 +17,16 @@ const SHELLS: [&str; 7] = ["sh", "ash", "bash", "dash", "ksh", "mksh", "zsh"];
 /// What a script does if a variable has no value. The later variants depend more on a value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 pub enum Use {
-    /// It does not read the variable, or only with a default or after its own assignment.
+    /// The script does not read the variable, or only with a default or after its own assignment.
     #[default]
     None,
-    /// It reads the variable only after a test.
+    /// The script reads the variable only after a test.
     Guarded,
-    /// It reads the variable only after a test, but the test itself stops a shell with `set -u`.
+    /// The script reads the variable only after a test, but the test itself stops a shell with `set -u`.
     Tested,
-    /// It stops on purpose, with `${name:?}`.
+    /// The script stops on purpose, with `${name:?}`.
     Required,
-    /// It goes on with an empty text.
+    /// The script continues with an empty text.
     Unguarded,
 }
 
@@ -44,11 +44,11 @@ impl From<frozen::Use> for Use {
 /// How a script uses one variable of its environment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Usage {
-    /// What it does if the variable is not set.
+    /// What the script does if the variable is not set.
     pub if_unset: Use,
-    /// What it does if the variable is an empty text.
+    /// What the script does if the variable is an empty text.
     pub if_empty: Use,
-    /// Whether it falls back on a value of its own that is not empty, as with `${name:-/tmp}`.
+    /// Whether the script falls back on a default that is not empty, as with `${name:-/tmp}`.
     pub has_default: bool,
     /// The result of release 0.3.0's analysis, for both the unset and the empty case. A script that this result allowed may get a
     /// warning, but must not be refused.
@@ -79,7 +79,7 @@ pub async fn examine_shell(script: &str, name: &str) -> Usage {
     }
 }
 
-/// Like [`examine`], without the parser: for other languages, and for callers that can't wait.
+/// Like [`examine`], but only searches the text. It is used for other languages, and by callers that can't wait for the parser.
 pub fn guess(script: &str, name: &str) -> Usage {
     guessed(script, name, frozen::use_in(script, name).into())
 }

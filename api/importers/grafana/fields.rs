@@ -42,14 +42,14 @@ pub(crate) fn bounds(fields: &Value) -> (Option<f64>, Option<f64>) {
     (min, number(&fields["max"]).filter(|max| min.is_none_or(|min| min < *max)))
 }
 
-/// The unit of a series or a column. It is empty if the override gives none, so that the panel's unit counts.
+/// Returns the unit of a series or a column. It is empty if the override gives none, so that the panel's unit applies.
 pub(crate) fn own_unit(fields: &Value, notes: &mut Notes) -> String {
     let given = text(&fields["unit"]);
     let unit = units::convert(given, notes);
     if unit.is_empty() && !given.is_empty() { "short".to_string() } else { unit }
 }
 
-/// How the cells of a table are drawn. Empty if the fields don't say it.
+/// Returns the display mode of a table's cells, or an empty text if `fields` does not set one.
 pub(crate) fn cell_mode(fields: &Value) -> &str {
     let custom = &fields["custom"];
     text(custom["cellOptions"].get("type").unwrap_or(&custom["displayMode"]))
@@ -116,7 +116,7 @@ pub(crate) fn mappings(fields: &Value, notes: &mut Notes) -> Vec<ValueMapping> {
             "range" => {
                 all.push(range_mapping(number(&options["from"]), number(&options["to"]), &options["result"]))
             }
-            // See `no_data`.
+            // The function `no_data` converts the mapping for missing values.
             "special" if matches!(text(&options["match"]), "null" | "null+nan") => {}
             // Before Grafana 8, the type was a number.
             "" if source["type"] == 2 => {
@@ -156,7 +156,7 @@ fn range_mapping(from: Option<f64>, to: Option<f64>, result: &Value) -> ValueMap
     }
 }
 
-/// The text in place of a missing value, if it says more than "No data".
+/// Returns the text to show in place of a missing value, if it differs in meaning from "No data".
 pub(crate) fn no_data(fields: &Value) -> String {
     let mapped = list(&fields["mappings"]).iter().map(|mapping| match text(&mapping["options"]["match"]) {
         "null" | "null+nan" => &mapping["options"]["result"]["text"],

@@ -42,7 +42,7 @@ static TOKEN: LazyLock<Option<Regex>> = LazyLock::new(|| {
 enum Token<'a> {
     Word(&'a str),
     Matchers,
-    /// Such as `by (job)`. The number is where the labels begin in the query.
+    /// A clause such as `by (job)`. The number is the offset in the query at which its labels begin.
     Clause(&'a str, &'a str, usize),
     Open,
     Close,

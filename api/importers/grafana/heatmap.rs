@@ -11,7 +11,7 @@ use crate::notes::Notes;
 const PERCENTILES: [(&str, &str); 3] =
     [("0.5", "median"), ("0.9", "90th percentile"), ("0.99", "99th percentile")];
 
-/// An aggregation that keeps the buckets of a histogram.
+/// Matches an aggregation that keeps the buckets of a histogram.
 static BY_BUCKET: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\bby\s*\([\w\s,]*\ble\b").ok());
 
 /// The buckets of a histogram become its percentiles. Other series are drawn as they are.

@@ -6,7 +6,7 @@ use crate::heatmap;
 use crate::json::{list, number, text};
 use crate::notes::Notes;
 
-/// The type of a panel. Before Grafana 7, the old table had the name of today's.
+/// Returns the type of a panel. Before Grafana 7, the type that is now called `table-old` was called `table`.
 pub(crate) fn kind(panel: &Value) -> &str {
     match text(&panel["type"]) {
         "table" if panel["styles"].is_array() && panel["fieldConfig"]["overrides"][0].is_null() => {
@@ -114,7 +114,7 @@ fn series_override(old: &Value, graph: &Value) -> Value {
     override_of(&old["alias"], properties)
 }
 
-/// The override for a name or a `/pattern/`. Each property says whether it is given, and has its id and its value.
+/// Builds the override for a name or a `/pattern/`. Each item of `properties` has whether the property is set, its id and its value.
 fn override_of(name: &Value, properties: impl IntoIterator<Item = (bool, &'static str, Value)>) -> Value {
     let given = properties.into_iter().filter(|(is_given, ..)| *is_given);
     let properties: Vec<_> = given.map(|(_, id, value)| json!({"id": id, "value": value})).collect();
@@ -231,7 +231,7 @@ fn range_mapping(mapping: &Value) -> Value {
     json!({"type": 2, "from": mapping["from"], "to": mapping["to"], "text": mapping["text"]})
 }
 
-/// Today's name of a calculation.
+/// Converts the old name of a calculation to its current name.
 fn calculation(old: &str) -> &str {
     match old {
         "" | "avg" => "mean",

@@ -1,7 +1,7 @@
 //! Converts a dashboard of Grafana, and lists what it has left out.
 //!
-//! Grafana's JSON has changed with most of its versions, and old fields stay in files for years. So it is read loosely, and
-//! `legacy` first rewrites old panels as today's.
+//! Grafana's JSON has changed with most of its versions, and old fields stay in files for years. So the JSON is read without a strict
+//! schema, and `legacy` first rewrites old panels in the current format.
 
 mod error;
 mod fields;
@@ -32,7 +32,7 @@ use self::json::{list, text};
 use self::notes::Notes;
 pub use self::stored::Store;
 
-/// The largest file that is read.
+/// A dashboard file may have at most this many bytes.
 pub const BYTES_MAX: usize = 8 << 20;
 /// Punctuation that only separates the words of a title. Other characters distinguish titles, as in `C++` and `C#`.
 const SEPARATORS: &str = "-_/\\|:;,.()[]'\"–—·‘’“”";
@@ -87,7 +87,7 @@ pub fn convert(
     Ok(GrafanaImport { dashboard: document, panels, left_out: notes.into_list(), jobs, without_samples })
 }
 
-/// Rewrites the queries for the labels that series have here.
+/// Rewrites the queries so that they fit the labels that series have in rscaler.
 fn fit_queries(
     dashboard: &mut Dashboard,
     jobs: &[(String, String)],
@@ -122,10 +122,10 @@ fn range(time: &Value, notes: &mut Notes) -> Option<Span> {
     range
 }
 
-/// The words of the title, or of the `uid` if the title has no Latin letters or digits.
+/// Builds the dashboard's name from the words of the title, or of the `uid` if the title has no Latin letters or digits.
 ///
-/// `apply` replaces a dashboard that has the same name. So if the words leave out a part of the title, a hash of the title
-/// follows them. It is the same at each import.
+/// `apply` replaces a dashboard that has the same name. So if the words leave out a part of the title, a hash of the title follows them.
+/// The name is the same at each import.
 fn name(title: &str, uid: &str) -> String {
     let plain = lowercase_without_accents(title);
     let mut name = words(&plain);

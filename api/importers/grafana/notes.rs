@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rscaler_types::LeftOut;
 
-/// How many places of one note are named.
+/// A note names at most this many of the places to which it applies.
 const NAMED_MAX: usize = 50;
 const NOTES_MAX: usize = 2000;
 const TEXT_CHARS_MAX: usize = 300;
@@ -12,12 +12,12 @@ const TEXT_CHARS_MAX: usize = 300;
 #[derive(Default)]
 pub(crate) struct Notes {
     place: String,
-    /// The places of each note.
+    /// Maps the text of each note to the places to which it applies.
     found: BTreeMap<String, Vec<String>>,
 }
 
 impl Notes {
-    /// The following notes are about this place.
+    /// Sets the place, such as a panel, to which the following notes apply.
     pub(crate) fn enter(&mut self, place: String) {
         self.place = place.chars().take(TEXT_CHARS_MAX).collect();
     }

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::json::{list, text};
 use crate::notes::Notes;
 
-/// No known option is deeper, or has a longer name.
+/// No known option exceeds these limits on the depth of nesting and on the length of a name.
 const DEPTH_MAX: usize = 8;
 const NAME_CHARS_MAX: usize = 60;
 
@@ -82,9 +82,9 @@ impl IgnoredValues {
 
 #[derive(Default)]
 struct Rules {
-    /// The paths of each section.
+    /// Maps each section of `options.txt` to the option paths that it lists.
     sections: HashMap<&'static str, HashMap<&'static str, IgnoredValues>>,
-    /// The paths that have listed ones below them.
+    /// The paths of the options that contain other listed options.
     groups: HashSet<&'static str>,
 }
 
@@ -163,7 +163,7 @@ impl Search<'_> {
             return;
         }
         let name = rule.path.trim_start_matches("options.").trim_start_matches("custom.");
-        // Some other values of a choice are converted, so the note says which one is not.
+        // Other values of this option are converted, so the note also names the value that is not.
         let is_choice = matches!(rule.ignored, IgnoredValues::Only(values) if !values.is_empty());
         let noun = self.noun;
         match value {

@@ -136,7 +136,7 @@ fn kind(source: &Value, notes: &mut Notes) -> Result<PanelType, PanelError> {
     })
 }
 
-/// A panel's own time range, or its shift.
+/// Parses the duration of a panel's own time range, or of its time shift.
 fn span(written: &Value, what: &str, notes: &mut Notes) -> Option<Span> {
     let written = text(written);
     // For Grafana, `M` is a month.
@@ -178,7 +178,7 @@ fn set_graph_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     panel.legend = (legend["hideZero"] == true).then_some(LegendContent::NonZero);
     for name in list(&legend["calcs"]).iter().map(text) {
         match reduction(name) {
-            // Every legend has the last value.
+            // The last value needs no entry, because every legend shows it.
             Some(Reduction::Last) => {}
             Some(statistic) if panel.statistics.contains(&statistic) => {}
             Some(statistic) => panel.statistics.push(statistic),
@@ -238,7 +238,8 @@ pub(crate) fn reduction(name: &str) -> Option<Reduction> {
     })
 }
 
-/// Turns the display name, or the label that is chosen as the field to show, into legends. Returns what a number shows.
+/// Sets the legends from the display name, or from the label that is chosen as the field to show. Returns whether a number panel shows the
+/// name of a series, or both name and value.
 fn name_series(source: &Value, targets: &mut [Target], notes: &mut Notes) -> Option<NumberContent> {
     let name = text(&source["fieldConfig"]["defaults"]["displayName"]);
     match legend_of(name) {

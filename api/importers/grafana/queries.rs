@@ -16,23 +16,24 @@ use crate::{options, variables};
 const USUAL_STEP: Span = Span::secs(60);
 const STEP_SECS_MAX: u64 = 366 * 86_400;
 
-/// A rate over the step. The group is all of it up to the bracket.
+/// Matches a rate over `$__interval`. The group captures the text up to the bracket.
 static RATE_OVER_STEP: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r"((?:rate|deriv)\s*\(\s*[\w:]*\s*(?:\{(?:\$\{[^}]*\}|[^}])*\})?\s*)\[\$__interval\]").ok()
 });
 
-/// A matcher of a bucket or a quantile with a whole number. The groups are the label with what is before it, and the number.
+/// Matches a matcher that compares a bucket bound or a quantile with a whole number. The first group captures the label and the text
+/// before it, and the second captures the number.
 static WHOLE_BOUND: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r#"([{,]\s*(?:le|quantile))\s*=\s*["'](\d+)["']"#).ok());
 
-/// A query, with what overrides and transformations know of it.
+/// A query, with the names by which overrides and transformations refer to it.
 pub(crate) struct Target {
     pub(crate) query: PanelQuery,
     /// Its `refId`, such as `A`.
     pub(crate) id: String,
     /// Whether Grafana makes a table of its results, with a column for each label.
     pub(crate) is_table: bool,
-    /// What such a table calls the column of the values.
+    /// The name of the column that holds the values in such a table.
     pub(crate) value_name: String,
 }
 
@@ -112,7 +113,7 @@ fn with_decimal_bounds(expr: &str) -> String {
     }
 }
 
-/// The minimum step, if results depend on it: those over `$__interval`, and sums of points.
+/// Returns the panel's minimum step if its results depend on the step. They do if a query uses `$__interval`, or if points are summed.
 pub(crate) fn step(source: &Value, targets: &[Target], sums_points: bool, notes: &mut Notes) -> Option<Span> {
     let has_window = targets.iter().any(|target| target.query.expr.contains("$__interval"));
     let intervals = list(&source["targets"]).iter().chain([source]).map(|owner| text(&owner["interval"]));

@@ -75,7 +75,7 @@ fn style(given: &Value, kind: PanelType, notes: &mut Notes) -> SeriesStyle {
     }
 }
 
-/// The style for the series that a matcher chooses. `None` if there can't be any.
+/// Returns the style for the series that a matcher selects, or `None` if no series can match.
 fn matching(
     mut style: SeriesStyle,
     matcher: &Value,

@@ -15,17 +15,17 @@ use crate::queries::Target;
 
 const COLUMNS_MAX: usize = 150;
 const PATTERNS_MAX: usize = 40;
-/// Each calculation may double the length of a query.
+/// Limits the length of a calculated query, because each calculation may double it.
 const CALCULATED_BYTES_MAX: usize = 16 << 10;
 /// What Grafana calls the column of values after it has reduced series to rows.
 const REDUCED: [&str; 9] = ["Current", "Last", "Last *", "Avg", "Mean", "Min", "Max", "Total", "Value"];
 
 #[derive(Default)]
 struct Column {
-    /// The label, or nothing for the values of a query.
+    /// The label that the column shows. It is empty if the column shows the values of a query.
     label: String,
     query: Option<usize>,
-    /// All names that it has had. The last one is the present one.
+    /// All names that the column has had. The last one is its current name.
     names: Vec<String>,
     heading: String,
     hidden: bool,
@@ -81,7 +81,7 @@ pub(crate) fn convert(source: &Value, targets: &mut Vec<Target>, panel: &mut Pan
     {
         table.transform(text(&transformation["id"]), &transformation["options"], notes);
     }
-    // A pattern also applies to the labels that only a later override mentions.
+    // The labels that overrides name are added first, so that a pattern also applies to those that only a later override mentions.
     for matcher in overrides.iter().map(|rule| &rule["matcher"]).filter(|matcher| matcher["id"] == "byName") {
         let name = text(&matcher["options"]);
         if !headings.iter().any(|heading| *heading == name && name.contains(char::is_uppercase)) {
@@ -236,7 +236,7 @@ impl Table {
         }
     }
 
-    /// Lets PromQL calculate a column from two others, or from one and a number. `None` for any other calculation.
+    /// Converts a calculation on two columns, or on a column and a number, to PromQL. Returns `None` for any other calculation.
     fn calculate(&mut self, options: &Value) -> Option<()> {
         let binary = &options["binary"];
         let operator = text(&binary["operator"]);
@@ -274,7 +274,7 @@ impl Table {
     /// Returns the query of the column with this name, in parentheses.
     fn query_of(&self, name: &str) -> Option<String> {
         let number = self.columns.iter().find(|column| column.is_called(name))?.query?;
-        // The line break ends a comment.
+        // The line break keeps the closing parenthesis out of a PromQL comment at the end of the query.
         Some(format!("({}\n)", self.exprs.get(number - 1)?))
     }
 

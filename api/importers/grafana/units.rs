@@ -2,7 +2,7 @@
 
 use crate::notes::Notes;
 
-/// Our unit, and Grafana's for it.
+/// Each unit of rscaler, with Grafana's names for it.
 const UNITS: &[(&str, &[&str])] = &[
     ("", &["", "short", "sishort", "sci", "bool", "bool_yes_no", "bool_on_off"]),
     ("none", &["none", "locale", "string"]),

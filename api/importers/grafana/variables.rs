@@ -11,7 +11,7 @@ use crate::json::{list, pattern, text};
 use crate::notes::Notes;
 use crate::{options, queries};
 
-/// Longer queries are refused anyway.
+/// A query may have at most this many bytes. The PromQL parser would refuse a longer one anyway.
 pub(crate) const QUERY_BYTES_MAX: usize = 128 << 10;
 /// The built-in variables that the page knows, after `$__`, each with a usual value.
 pub(crate) const BUILT_IN: [(&str, &str); 6] = [
@@ -23,11 +23,11 @@ pub(crate) const BUILT_IN: [(&str, &str); 6] = [
     ("range_ms", "3600000"),
 ];
 
-/// A variable in a query.
+/// Matches a reference to a variable in a query.
 pub(crate) static REFERENCE: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r"\$(\w+)|\$\{(\w+)(?::\w+)?\}|\[\[(\w+)(?::\w+)?\]\]").ok());
 
-/// The name in a match of [`REFERENCE`].
+/// Returns the variable's name from a match of [`REFERENCE`].
 pub(crate) fn referenced<'a>(found: &Captures<'a>) -> &'a str {
     found.iter().skip(1).flatten().next().map_or("", |group| group.as_str())
 }
@@ -170,13 +170,13 @@ fn label_values(query: &str) -> Option<(&str, &str)> {
     Some((of, label.trim())).filter(|(_, label)| !label.is_empty())
 }
 
-/// What stands between the parentheses of `FUNCTION(...)`.
+/// Returns the text between the parentheses of `FUNCTION(...)`.
 fn argument_of<'a>(function: &str, query: &'a str) -> Option<&'a str> {
     let inner = query.strip_prefix(function)?.trim_start().strip_prefix('(')?.strip_suffix(')')?;
     Some(inner.trim()).filter(|argument| !argument.is_empty())
 }
 
-/// The values of `a, b\,c, Title : d`.
+/// Parses the values of a list such as `a, b\,c, Title : d`.
 fn choices(query: &str) -> Vec<String> {
     query.replace("\\,", "\0").split(',').map(value_of_choice).filter(|value| !value.is_empty()).collect()
 }

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::host::HOSTS_MAX;
 
-/// The longest name with ranges.
+/// A host name with ranges may have at most this many bytes.
 const PATTERN_BYTES_MAX: usize = 512;
 /// The order of letters in a range, as in Ansible.
 const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -54,7 +54,7 @@ pub enum AddressError {
 #[derive(Clone)]
 pub struct Address {
     pub user: Option<String>,
-    /// It may contain ranges.
+    /// The host name or address, which may contain ranges.
     pub host: String,
     pub port: Option<u16>,
 }
@@ -96,10 +96,10 @@ pub(super) fn without_prefix_length(text: &str) -> &str {
     }
 }
 
-/// Separates `host:port`. The colons of an IPv6 address and of a range are not taken for that of a port.
+/// Splits `host:port`. A colon in an IPv6 address or in a range is not treated as the separator.
 pub(super) fn split_port(text: &str) -> Result<(&str, Option<u16>), AddressError> {
     fn inside_brackets(text: &str) -> Option<&str> {
-        // In `[a:b]-web[1:3]`, the first bracket and the last one are no pair.
+        // In `[a:b]-web[1:3]`, the first bracket and the last one do not belong together.
         let inner = text.strip_prefix('[')?.strip_suffix(']')?;
         (inner.find('[') <= inner.find(']')).then_some(inner)
     }
@@ -121,7 +121,7 @@ pub(super) fn port(text: &str) -> Result<u16, AddressError> {
     port.ok_or(AddressError::InvalidPort)
 }
 
-/// Whether it is an IP address. One of IPv6 may have a zone.
+/// Returns whether the text is an IP address. An IPv6 address may have a zone.
 pub(super) fn is_ip(text: &str) -> bool {
     match text.split_once('%') {
         Some((address, _)) => address.parse::<Ipv6Addr>().is_ok(),
@@ -152,7 +152,7 @@ pub fn expand(pattern: &str) -> Result<Vec<String>, AddressError> {
     Ok(names.into_iter().map(|name| name + rest).collect())
 }
 
-/// The values of `first:last` or `first:last:step`: at least one, and at most `max`.
+/// Expands the range `first:last` or `first:last:step`. The result has at least one value, and at most `max`.
 fn values(range: &str, max: usize) -> Result<Vec<String>, AddressError> {
     let (first, last, step) = match range.split(':').collect::<Vec<_>>()[..] {
         [first, last] => (first, last, 1),

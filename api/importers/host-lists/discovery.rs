@@ -14,7 +14,7 @@ use crate::pasted::{check_hostname, content};
 /// The prefix of the labels that Prometheus keeps only for relabelling. They are imported without it, because NetBox and other tools
 /// describe a host in them.
 const META: &str = "__meta_";
-/// The most times that a host gets a label. A short text can give many labels to many targets.
+/// Limits the total number of labels that are assigned to hosts, because a short text can give many labels to many targets.
 const ENTRIES_MAX: usize = 2_000_000;
 
 /// Why a list of target groups can't be read.
@@ -27,7 +27,8 @@ pub enum DiscoveryError {
     TooManyLabels,
 }
 
-/// Whether it is a list in JSON, or one of target groups in YAML. A section of INI and an IPv6 address begin with `[`, too.
+/// Returns whether the file is a JSON list, or a YAML list of target groups. A leading `[` is not enough, because an INI section and an
+/// IPv6 address also begin with it.
 pub(super) fn is_discovery(file: &File) -> bool {
     let mut lines = content(file).map(|(_, line)| line).skip_while(|line| *line == "---");
     let first = lines.next().unwrap_or_default();
@@ -37,7 +38,7 @@ pub(super) fn is_discovery(file: &File) -> bool {
     }
 }
 
-/// One host for all targets with the same host. Their ports are those of exporters, and are left out.
+/// Reads the targets, and returns one host for all targets with the same host name. Their ports belong to exporters, so they are left out.
 pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<Host>, Error> {
     let groups = rscaler_documents::parse(&file.text)?;
     let mut hosts: BTreeMap<String, BTreeMap<String, BTreeSet<String>>> = BTreeMap::new();

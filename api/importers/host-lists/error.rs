@@ -47,7 +47,7 @@ pub enum Error {
     #[error("This is a key, not a list of hosts")]
     PastedKey,
 
-    // Errors of an inventory that a cluster follows. Each is a hint that the text is an error message.
+    // Errors of an inventory that a cluster follows. Each suggests that the text is an error message, and not an inventory.
     #[error("it is HTML or XML, such as a page for logging in")]
     Markup,
     #[error("it has only bare words, like a message: if they are hosts, write `[all]` above them")]

@@ -7,9 +7,9 @@ use rscaler_documents::decode;
 
 use super::notes::Notes;
 
-/// The most bytes of all files of an import. A file that is included twice counts twice.
+/// All files of an import may have at most this many bytes in total. A file that is included twice counts twice.
 const BYTES_MAX: usize = 32 << 20;
-/// The most files and directories that an import reads.
+/// An import reads at most this many files and directories.
 const FILES_MAX: usize = 100_000;
 /// The characters of the bytes 0x80 to 0x9f in Windows-1252. All other bytes are their own code points.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
@@ -44,7 +44,7 @@ pub enum FileError {
 pub(super) enum Origin {
     /// A file of this machine. It may refer to other files and to environment variables.
     Local,
-    /// A request to a peer. It must not learn anything about the peer's machine.
+    /// The text came in a request to a peer. Its sender must not learn anything about the peer's machine.
     Pasted,
 }
 
@@ -61,7 +61,7 @@ impl File {
         File { name: "The text".to_string(), text: normalize(text), origin: Origin::Pasted }
     }
 
-    /// Its lines without surrounding blanks, each after its place: `hosts.ini:3`.
+    /// Returns each line without surrounding blanks, paired with its location, such as `hosts.ini:3`.
     pub(super) fn lines(&self) -> impl Iterator<Item = (String, &str)> {
         let lines = (1..).zip(self.text.lines().map(str::trim));
         lines.filter(|(_, line)| !line.is_empty()).map(|(number, line)| (self.place(number), line))
@@ -75,7 +75,7 @@ impl File {
     }
 }
 
-/// Counts what an import has read.
+/// Reads the files of one import, and counts them and their bytes against the limits.
 #[derive(Default)]
 pub(super) struct Reader {
     bytes: usize,
@@ -86,7 +86,7 @@ impl Reader {
     /// Reads a file; `-` is standard input.
     pub(super) fn read(&mut self, path: &Path, notes: &mut Notes) -> Result<File, FileError> {
         self.count(path)?;
-        // One byte more than is allowed, so that a larger file is refused and not cut.
+        // Read one byte more than is allowed, so that a larger file is refused and not truncated.
         let limit = (BYTES_MAX - self.bytes) as u64 + 1;
         let mut bytes = Vec::new();
         let (name, read) = if path.as_os_str() == "-" {
@@ -102,7 +102,7 @@ impl Reader {
         if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
             return Err(FileError::Workbook { name });
         }
-        // A byte order mark would become three letters in Windows-1252.
+        // Remove the byte order mark, because Windows-1252 would decode it as three letters.
         let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes);
         let text = decode(bytes).unwrap_or_else(|_| {
             notes.remark(&name, "it is not UTF-8, and was read as Windows-1252");

@@ -17,27 +17,27 @@ use crate::pasted::{Listing, Wanted, check_hostname, read_any_format};
 /// What scripts print for a missing value. These are valid host names, so only a whole address is compared with them.
 const MISSING_VALUES: [&str; 3] = ["none", "null", "undefined"];
 
-/// What a cluster takes from its inventory.
+/// Selects the hosts and labels that a cluster takes from its inventory.
 #[derive(Default)]
 pub struct Choice {
-    /// Only the hosts of this group.
+    /// If this is set, only the hosts of this group are taken.
     pub group: Option<String>,
-    /// Only these labels, beside those of groups. Empty: all.
+    /// Only these labels are taken, in addition to the labels for groups. If the list is empty, all labels are taken.
     pub labels: Vec<String>,
     /// Whether the SSH profile of the hosts has a jump host.
     pub has_jump_host: bool,
 }
 
-/// What an inventory says.
+/// The result of reading an inventory.
 #[derive(Default, Debug)]
 pub struct Answer {
-    /// By their names in the inventory, in lower case.
+    /// The hosts, keyed by their names in the inventory, in lower case.
     pub hosts: BTreeMap<String, Listed>,
     /// The names of hosts that are listed, but can't be used as they are listed now.
     pub unusable: BTreeSet<String>,
-    /// Whether the format has ports of SSH. Those of Prometheus's targets are exporters'.
+    /// Whether the format gives SSH ports. The ports of Prometheus's targets belong to exporters, so they do not count.
     pub has_ports: bool,
-    /// Whether some lines could not be read. They may be any host.
+    /// Whether some lines could not be read. Such a line may list any host.
     pub is_partial: bool,
     /// What was left out, with one line for each reason. It names no host outside of the chosen group.
     pub remarks: Vec<String>,
@@ -83,7 +83,8 @@ pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, Error> {
         }
         readable += 1;
         if !choice.takes(&host) {
-            // These are different groups for Ansible, so the host is not added. But a typing error must not delete it.
+            // Ansible treats names that differ in case as different groups, so the host is not added. But it is not deleted either,
+            // because the difference may be a typing error.
             if choice.differs_only_in_case(&host) {
                 of_chosen.leave_out(&host.name, "its group differs from `group` in upper and lower case");
             } else if notes.possibly_listed().contains(&host.name.to_lowercase()) {

@@ -9,15 +9,15 @@ use super::error::Error;
 use super::notes::Notes;
 use super::secrets::{Secret, is_secret_name, is_secret_value};
 
-/// The most hosts of one import.
+/// One import may have at most this many hosts.
 pub(super) const HOSTS_MAX: usize = 15_000;
-/// The most jump hosts in a row that the control plane accepts.
+/// The control plane accepts a chain of at most this many jump hosts.
 pub(super) const JUMPS_MAX: usize = 8;
 /// Why a host with more jump hosts is left out.
 pub(super) const TOO_MANY_JUMPS: &str = "its jump hosts form a loop, or there are more than 8 in a row";
 /// The prefix of the labels that name the groups of a host.
 pub const GROUP_LABEL: &str = "group.";
-/// The most labels of a host in the control plane.
+/// The control plane accepts at most this many labels on a host.
 pub const LABELS_MAX: usize = 64;
 const LABEL_KEY_BYTES_MAX: usize = 63;
 pub(super) const LABEL_VALUE_BYTES_MAX: usize = 255;
@@ -62,7 +62,7 @@ pub enum HostKey {
 }
 
 impl HostKey {
-    /// The closest to a value of OpenSSH's `StrictHostKeyChecking`.
+    /// Returns the policy that is closest to a value of OpenSSH's `StrictHostKeyChecking`.
     pub(super) fn of_openssh(checking: &str) -> HostKey {
         let is_strict = ["yes", "true"].iter().any(|word| checking.eq_ignore_ascii_case(word));
         if is_strict { HostKey::Strict } else { HostKey::AcceptNew }
@@ -73,7 +73,7 @@ impl HostKey {
 pub type Route<'a> = (&'a str, u16, &'a Login);
 
 impl Host {
-    /// Its name, if that is more than its address with or without a user.
+    /// Returns the host's name, unless the name is only its address or `user@address`.
     pub fn alias(&self) -> Option<&str> {
         (self.name.rsplit('@').next() != Some(self.hostname.as_str())).then_some(self.name.as_str())
     }
@@ -83,7 +83,7 @@ impl Host {
         self.labels.iter().filter_map(|(key, _)| key.strip_prefix(GROUP_LABEL)).collect()
     }
 
-    /// The first `most` of its labels that the control plane takes, and that every viewer may read.
+    /// Returns the first `most` labels that the control plane accepts and that do not look like secrets. Every viewer can read labels.
     pub fn safe_labels(&self, most: usize, notes: &mut Notes) -> BTreeMap<String, String> {
         let mut labels: BTreeMap<String, String> = BTreeMap::new();
         for (key, value) in &self.labels {
@@ -111,12 +111,12 @@ impl Host {
         labels
     }
 
-    /// Its port, or else 22.
+    /// Returns the host's port, or 22 if it has none.
     pub fn port_or_default(&self) -> u16 {
         self.port.unwrap_or(SSH_PORT)
     }
 
-    /// How it is reached.
+    /// Returns the route by which the host is reached.
     pub fn route(&self) -> Route<'_> {
         (&self.hostname, self.port_or_default(), &self.login)
     }
@@ -145,7 +145,7 @@ impl From<Address> for Host {
     }
 }
 
-/// Fails if an import has too many hosts. `place` is where it got the last one.
+/// Fails if an import has too many hosts. `place` is the location of the last host that was read, for the error message.
 pub(super) fn check_count(hosts: usize, place: &str) -> Result<(), Error> {
     if hosts > HOSTS_MAX {
         return Err(Error::TooManyHosts { place: place.to_string(), max: HOSTS_MAX });

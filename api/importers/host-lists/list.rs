@@ -36,7 +36,7 @@ pub fn read(path: &Path, columns: Option<&[String]>, notes: &mut Notes) -> Resul
     Ok(link_jumps(&without_repeated(hosts, notes), notes))
 }
 
-/// The hosts of a list, each after its place in the file.
+/// Reads the hosts of a list. Each is paired with its location in the file.
 fn read_lines(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, Error> {
     let mut hosts = Vec::new();
     for (place, line) in file.lines() {

@@ -1,8 +1,8 @@
-//! What the user has to know about an import. A fact that holds for a thousand hosts takes one line.
+//! Collects the notes that the user sees after an import. A note that applies to many hosts is printed as one line.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many subjects a remark names. What was left out is always named in full.
+/// A remark, or a line of `left_out_briefly`, names at most this many subjects. `left_out` names all of them.
 const SUBJECTS_SHOWN_MAX: usize = 5;
 
 /// Whether a note is about a name, an unreadable line or a comment. An inventory sync needs this to avoid deleting hosts that an
@@ -14,7 +14,7 @@ pub(crate) enum SubjectKind {
     Name,
     /// An unreadable line. It may list any host.
     Line,
-    /// An entry whose name is also its address, but is no valid one, such as `web01:None`. It may stand for any host, too.
+    /// An entry whose name is also its address, but is not a valid address, such as `web01:None`. It may also stand for any host.
     GarbledName,
     /// A line that lists no host, such as a comment or the title of a table.
     Comment,
@@ -33,18 +33,18 @@ pub struct Notes {
 }
 
 impl Notes {
-    /// Says that something is not in the documents.
+    /// Records that `subject` is left out of the imported documents, and why.
     pub fn leave_out(&mut self, subject: &str, why: &str) {
         self.left_out.entry(why.to_string()).or_default().insert(subject.to_string());
     }
 
-    /// Says that a line can't be used, although it may list hosts.
+    /// Records that a line can't be used, although it may list hosts.
     pub(crate) fn leave_out_line(&mut self, place: &str, why: &str) {
         self.classify(place, SubjectKind::Line);
         self.leave_out(place, why);
     }
 
-    /// Says that a line was taken for a comment.
+    /// Records that a line was treated as a comment.
     pub(crate) fn leave_out_comment(&mut self, place: &str, why: &str) {
         self.classify(place, SubjectKind::Comment);
         self.leave_out(place, why);
@@ -83,7 +83,7 @@ impl Notes {
         self.groups.get(subject).is_some_and(|groups| groups.contains(group))
     }
 
-    /// Says what was assumed, or what works differently in rscaler.
+    /// Records an assumption of the import, or something that works differently in rscaler.
     pub fn remark(&mut self, subject: &str, text: &str) {
         self.remarks.entry(text.to_string()).or_default().insert(subject.to_string());
     }
@@ -93,7 +93,7 @@ impl Notes {
         lines(&self.left_out, usize::MAX)
     }
 
-    /// The same, with only the first subjects of each reason.
+    /// Like `left_out`, but each line names only the first few subjects.
     pub fn left_out_briefly(&self) -> Vec<String> {
         lines(&self.left_out, SUBJECTS_SHOWN_MAX)
     }

@@ -1,4 +1,4 @@
-//! Reads a text of unknown format. Peers will connect to its hosts, so what is uncertain is left out and named.
+//! Reads hosts from a text of unknown format. Peers will connect to these hosts, so any uncertain entry is left out and reported.
 
 use std::net::IpAddr;
 
@@ -17,19 +17,20 @@ const KEY_STARTS: [&str; 4] = ["-----BEGIN ", "PuTTY-User-Key-File", "ssh-rsa ",
 /// Titles of columns that are also common names of hosts.
 const LIKELY_HOSTS: [&str; 4] = ["server", "node", "machine", "computer"];
 
-/// What is taken from a text.
+/// Says which details of the hosts to read from a text.
 #[derive(Clone, Copy)]
 pub(super) enum Wanted<'a> {
-    /// Addresses and users, for a person at the page.
+    /// Read addresses and users, for a person who has pasted the text into the web page.
     Addresses,
-    /// Addresses and labels, for a cluster that follows the text. With the variables that become labels; empty for all.
+    /// Read addresses and labels, for a cluster that follows the text. The list names the variables that become labels. If it is empty,
+    /// all do.
     Labels(&'a [String]),
 }
 
 /// The hosts of a text that are reached without a jump host. No file and no environment variable is read.
 ///
 /// # Errors
-/// Nothing of the text can be used.
+/// No part of the text can be used.
 pub fn read(text: &str, notes: &mut Notes) -> Result<Vec<Host>, Error> {
     if text.len() > TEXT_BYTES_MAX {
         return Err(Error::PastedTextTooLong);
@@ -48,7 +49,7 @@ pub fn read(text: &str, notes: &mut Notes) -> Result<Vec<Host>, Error> {
 
 /// The hosts that were parsed from a pasted text.
 pub(super) struct Listing {
-    /// Each host comes after its name or its line, for messages.
+    /// Each host is paired with its name or its line, which messages use to refer to it.
     pub(super) hosts: Vec<(String, Host)>,
     /// Whether notes identify these hosts by name or by line.
     pub(super) known_by: SubjectKind,
@@ -201,7 +202,7 @@ fn check(host: &Host) -> Result<(), &'static str> {
     }
 }
 
-/// Whether it consists of letters, digits and `_`, and after its first character also of `punctuation`.
+/// Returns whether the text consists of letters, digits and `_`. After the first character, those in `punctuation` are allowed too.
 fn is_word(text: &str, punctuation: &str) -> bool {
     text.starts_with(is_word_char) && text.chars().all(|c| is_word_char(c) || punctuation.contains(c))
 }

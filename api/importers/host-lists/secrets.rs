@@ -19,10 +19,10 @@ const SECRET_PARTS: [&str; 14] = [
     "wachtwoord",
     "hasło",
 ];
-/// These only count as whole words: `pin` is also in `mapping`.
+/// These indicate a secret only as whole words, because `pin`, for example, also occurs in `mapping`.
 const SECRET_WORDS: [&str; 12] =
     ["pw", "pin", "psk", "auth", "salt", "hash", "dsn", "cred", "creds", "license", "otp", "mdp"];
-/// A run of so many letters and digits may be a token.
+/// A sequence of at least this many letters and digits may be a token.
 const TOKEN_CHARS_MIN: usize = 20;
 /// The longest text that is taken for the path of a key. Every private key in Base64 is longer.
 const PATH_BYTES_MAX: usize = 150;
@@ -30,16 +30,16 @@ const PATH_BYTES_MAX: usize = 150;
 /// A key or a password that the user has to store. It has no `Debug`, so that no message can contain it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Secret {
-    /// It is in the file with this path.
+    /// The secret is in the file with this path.
     File(String),
-    /// It has to be typed.
+    /// The user has to type the secret.
     Typed {
-        /// Hosts with the same text share one secret. It may be the password itself.
+        /// Hosts with the same `identity` share one secret. This text may be the password itself.
         identity: String,
-        /// Where the user finds it.
+        /// Tells the user where to find the secret.
         origin: String,
     },
-    /// Like [`Secret::Typed`], for a key. It has several lines, so it has to come from a file.
+    /// Like [`Secret::Typed`], but for a key. A key has several lines, so the user has to supply it as a file.
     UnknownFile { identity: String, origin: String },
 }
 
@@ -53,11 +53,11 @@ impl Secret {
         secret
     }
 
-    /// The line for a shell that stores it.
+    /// Returns the shell command that stores the secret under `name`.
     pub fn command(&self, name: &Name) -> String {
         let command = match self {
             Secret::File(path) => {
-                // In quotes, a shell would not replace the tilde.
+                // Keep `~/` outside the quotes, because a shell does not expand a quoted tilde.
                 let (home, rest) = path.strip_prefix("~/").map_or(("", path.as_str()), |rest| ("~/", rest));
                 format!("rscaler secret set {name} < {home}{}", shlex::try_quote(rest).unwrap_or_default())
             }

@@ -9,12 +9,12 @@ use rscaler_planners::troubles::finders::readings::{MinorityError, Source};
 use rscaler_state::opinions::Vote;
 use rscaler_state::{State, causes, opinions};
 
-/// Says for a counter and a cluster whether the peer reads that site.
+/// A function that returns whether this peer reads the site of a counter in a cluster.
 pub type ReadsSite<'a> = &'a dyn Fn(&Name, &Name) -> bool;
 
 /// The routes that concern one peer: those that fail or have opinions, and the sites that it cross-checks.
 pub struct RoutesToCheck {
-    /// In ascending order.
+    /// The routes are sorted in ascending order.
     pub routes: Vec<Route>,
     peer: PeerId,
     is_cut_off_elsewhere: bool,
@@ -92,8 +92,8 @@ fn probed_sites(state: &State) -> Vec<Route> {
     routes
 }
 
-/// The sites that give some peers an error, while their readings work. Their reader nearly always agrees with the majority, but
-/// a host has only one reader for all its sites.
+/// Finds the sites that return an error to some peers, although their regular readings succeed. The reading peer nearly always agrees with
+/// the majority, but one peer reads all sites of a host.
 pub(crate) fn minority_errors(state: &State) -> Vec<MinorityError> {
     let routes = opinions::routes(state)
         .filter(|route| matches!(opinions::vote(state, route), Some(Vote::Up | Vote::Down)))

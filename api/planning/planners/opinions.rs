@@ -18,17 +18,17 @@ use rscaler_model::{CheckStatus, Counter, CounterSource, FailureKind, Name, Node
 
 use crate::troubles::finders::readings::is_probe;
 
-/// With a longer interval than this, the reader does not wait for the next reading to notice that a host has returned.
+/// If a counter's interval is longer than this, the reading peer does not wait for the next reading to notice that a host has returned.
 const SLOW_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The other peers probe a healthy site once in this many intervals, and no more often than after this pause.
 const CROSS_CHECK_INTERVALS: u32 = 10;
 const CROSS_CHECK_PAUSE_MIN: Duration = Duration::from_secs(30);
 
-/// What the stored readings say about a route. Of several readings, the greatest status counts.
+/// What the stored readings say about a route. If there are several readings, the greatest status applies.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Status {
-    /// Nothing is read there, or it fails for a reason that no other peer could avoid.
+    /// Nothing is read through the route, or the reading fails for a reason that no other peer could avoid.
     #[default]
     Unknown,
     Works,
@@ -54,7 +54,7 @@ pub struct View {
     pub is_urgent: bool,
     /// Whether some peer gets an error from this site, so that all answers are counted.
     pub is_voted_on: bool,
-    /// See [`cross_check_pause`].
+    /// The pause between cross-checks of the site, if it has any; see [`cross_check_pause`].
     pub cross_check_pause: Option<Duration>,
 }
 
@@ -125,7 +125,7 @@ pub fn conclude(view: &View, answer: Answer) -> Option<Opinion> {
         _ if view.is_voted_on => {
             Some(view.own.filter(|own| *own == Opinion::CutOff).unwrap_or(Opinion::Fails))
         }
-        // A cross-check looks only for errors. A peer needs no route to a site that another peer reads.
+        // Report nothing, because a cross-check looks only for errors. A peer does not have to reach a site that another peer reads.
         _ if works && view.own.is_none() => None,
         Answer::Success if !works && !view.is_reader => Some(Opinion::Reaches),
         Answer::Success | Answer::Unclear => None,

@@ -1,4 +1,4 @@
-//! Writes series as a request of remote write. Such requests can be joined by joining their bytes.
+//! Encodes series as a request of Prometheus's remote write. Two such requests can be merged by concatenating their bytes.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -9,14 +9,14 @@ use rscaler_labels::NAME;
 use rscaler_series::FUTURE_MS;
 use rscaler_series::labelled::{read_set, read_target};
 
-/// Where series were measured. A name is empty if they have no such label.
+/// Says where series were measured. A field is empty if the series have no such label.
 #[derive(Clone, Copy, Default)]
 pub struct Source<'a> {
     /// The name of their host.
     pub node: &'a str,
     /// The name of their cluster.
     pub cluster: &'a str,
-    /// As `rscaler_series::labelled` writes it.
+    /// The labels of the target, encoded as `rscaler_series::labelled` writes them.
     pub target: &'a str,
 }
 
@@ -45,7 +45,7 @@ pub struct Batch {
     samples: Vec<u8>,
 }
 
-/// Where a series is in the bytes of its batch.
+/// The location of a series within the bytes of its batch.
 pub(crate) struct Series {
     pub(crate) whole: Range<usize>,
     pub(crate) labels: Range<usize>,
@@ -132,7 +132,8 @@ pub fn has_valid_names(set: &str) -> bool {
     read_set(set).1.iter().all(|(name, _)| names.insert(escaped(name, b"_")))
 }
 
-/// Remote write 1.0 allows only letters, digits after the first place, and `also`. Others become `_`, as in Prometheus.
+/// Replaces each character that remote write 1.0 does not allow in a name with `_`, as Prometheus does. It allows letters, digits except
+/// as the first character, and the characters in `also`.
 fn escaped<'a>(name: &'a str, also: &[u8]) -> Cow<'a, str> {
     if name.char_indices().all(|(at, c)| is_allowed(at, c, also)) {
         return Cow::Borrowed(name);
@@ -155,7 +156,7 @@ fn field_len(length: usize) -> usize {
 
 #[cfg(test)]
 impl Batch {
-    /// A sample of each metric.
+    /// Builds a batch with one sample for each of these metrics.
     pub(crate) fn of(metrics: &[&str], at_ms: i64) -> Batch {
         let mut batch = Batch::new(at_ms, 0);
         metrics.iter().for_each(|metric| batch.add(Source::default(), metric, [(at_ms, 1.0)]));

@@ -1,4 +1,4 @@
-//! Finds the series that have ended. The state does not know those that are only forwarded, so each peer remembers its last readings.
+//! Finds the series that have ended. The state does not know series that are only forwarded, so each peer remembers its last readings.
 
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
@@ -10,7 +10,7 @@ use rscaler_state::State;
 
 use crate::{Batch, POLL_INTERVAL};
 
-/// The most memory for remembered readings. Further readings are not remembered, so their series end without a stale marker.
+/// Remembered readings may use at most this much memory. Further readings are not remembered, so their series end without a stale marker.
 const BYTES_MAX: usize = 64 << 20;
 /// The estimated size of an entry without its labels.
 const ENTRY_BYTES: usize = 256;
@@ -75,7 +75,8 @@ impl Reading {
 
 impl Endings {
     pub(crate) fn mark(&self, key: Key, interval: Duration, batch: &mut Batch) {
-        // Samples with their own times get no marker, because the next one may be older than it.
+        // Series whose samples have their own timestamps are not remembered, and so get no stale marker. Their next sample could be older
+        // than the marker.
         let mut present = Vec::new();
         for series in batch.series.iter().filter(|series| series.is_timely) {
             present.extend_from_slice(&series.labels.len().to_le_bytes());

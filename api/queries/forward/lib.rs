@@ -36,10 +36,10 @@ use self::routes::{Configuration, Routes};
 use self::sender::Sender;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a peer that stops goes on sending.
+/// A peer that is stopping continues to send for at most this long.
 pub const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Gives the text of a secret or a file.
+/// A function that returns the content of a secret or a file.
 pub type Opener = Arc<dyn Fn(&Value) -> Result<String, String> + Send + Sync>;
 
 /// The queues of one peer. Cheap to clone.
@@ -51,12 +51,13 @@ pub struct Forwarder {
 }
 
 impl Forwarder {
-    /// It sends nothing until it is [run](Forwarder::run).
+    /// Creates a forwarder. It sends nothing until it is [run](Forwarder::run).
     pub fn new(handle: Handle) -> Forwarder {
         Forwarder { handle, routes: Arc::default(), endings: Arc::default() }
     }
 
-    /// Where the series of a counter go. `None` if no store gets them. Must not be called while the state is read.
+    /// Returns the route for the series of a counter, or `None` if no store gets them. Must not be called while the state is locked for
+    /// reading.
     pub fn route(&self, counter: &Name) -> Option<Arc<Route>> {
         self.with_routes(|routes| routes.by_counter.get(counter).cloned())
     }
@@ -95,7 +96,7 @@ impl Forwarder {
         read(&routes)
     }
 
-    /// Sends until `stop`, and then what is left, for at most [`FLUSH_TIMEOUT`].
+    /// Sends samples until `stop` is cancelled. It then sends the remaining samples, for at most [`FLUSH_TIMEOUT`].
     pub fn run(self, open: Opener, stop: CancellationToken) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let mut senders: Vec<(Arc<Queue>, AbortOnDropHandle<()>)> = Vec::new();

@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 
 use crate::batch::{Batch, Lane};
 
-/// The most compressed bytes in a queue. Beyond that the oldest requests are dropped.
+/// A queue holds at most this many compressed bytes. If it would hold more, the oldest requests are dropped.
 pub(crate) const BYTES_MAX: usize = if cfg!(test) { 256 << 10 } else { 256 << 20 };
 /// A request is complete with this many bytes before compression, which are about 7,000 samples.
 const REQUEST_BYTES: usize = 1 << 20;
@@ -43,7 +43,7 @@ pub(crate) struct Request {
     samples: u64,
 }
 
-/// What has become of the samples since the peer has started.
+/// Statistics of a queue since the peer started.
 #[derive(Clone, Default)]
 pub(crate) struct Status {
     pub(crate) sent: u64,
@@ -85,7 +85,7 @@ impl Queue {
         }
     }
 
-    /// Makes a request of the newest samples, however few they are.
+    /// Completes the requests that are being filled, even if they have only a few samples.
     pub(crate) fn seal(&self) {
         self.inner.lock().seal(|_, _| true);
     }

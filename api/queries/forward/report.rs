@@ -1,4 +1,4 @@
-//! Shows what has become of forwarded samples, in `/metrics` and to `rscaler doctor`.
+//! Reports the statistics and failures of forwarding, in `/metrics` and to `rscaler doctor`.
 
 use std::fmt;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::Forwarder;
 use crate::queue::{BYTES_MAX, Status};
 
 const CHECK: &str = "forwarding";
-/// For how long a loss is a warning.
+/// After samples were dropped, a warning is shown for this long.
 const LOSS_REPORTED_FOR: Duration = Duration::from_secs(3600);
 
 type Metric = (&'static str, &'static str, MetricType, fn(&Status) -> u64);

@@ -1,4 +1,4 @@
-//! Which stores get the series of each counter, and which metrics also enter the log.
+//! Decides which stores get the series of each counter, and which metrics are also written to the Raft log.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -21,21 +21,21 @@ pub struct Route {
     stores: Vec<(Arc<RemoteStore>, Arc<Queue>)>,
     /// The metrics that the expressions of counters, triggers and scaling policies name.
     named: HashSet<String>,
-    /// The matchers for the metric in each of their other selectors.
+    /// For each selector in those expressions that has no exact metric name, its matchers for the name.
     matched: Vec<Vec<Matcher>>,
 }
 
 impl Route {
     /// Whether the peers store this metric, too.
     pub fn keeps(&self, metric: &str) -> bool {
-        // `up` tells when a counter was last read.
+        // `up` is always stored, because it shows when a counter was last read.
         metric == "up"
             || self.named.contains(metric)
             || self.stores.iter().any(|(store, _)| store.keep.accepts(metric))
             || self.matched.iter().any(|all| all.iter().all(|matcher| matcher.matches(metric)))
     }
 
-    /// Queues the samples for each store. It never waits for one.
+    /// Queues the samples for each store. It never waits for a store.
     pub fn send(&self, batch: &Batch) {
         self.stores.iter().for_each(|(_, queue)| queue.push(&self.counter, batch));
     }
@@ -52,7 +52,7 @@ impl Route {
 /// The kinds whose objects can have expressions.
 const READERS: [Kind; 3] = [Kind::Counter, Kind::Trigger, Kind::ScalingPolicy];
 
-/// The stores and, if there are any, all [`READERS`].
+/// The objects from which routes are built: the remote stores and, if there are any, all objects of the kinds in [`READERS`].
 #[derive(Default)]
 pub(crate) struct Configuration(Vec<(Name, Arc<Object>)>);
 
@@ -81,10 +81,10 @@ fn relevant_objects(state: &State) -> impl Iterator<Item = (&Name, &Arc<Object>)
 #[derive(Default)]
 pub(crate) struct Routes {
     pub(crate) configuration: Configuration,
-    /// By the name of their store.
+    /// The queues, keyed by the name of their store.
     pub(crate) queues: BTreeMap<Name, Arc<Queue>>,
     pub(crate) by_counter: BTreeMap<Name, Arc<Route>>,
-    /// The selectors of each query, so that a change parses only what is new.
+    /// Caches the selectors of each query, so that only new queries are parsed after a change of the configuration.
     selectors: BTreeMap<String, Vec<Vec<Matcher>>>,
 }
 
@@ -131,7 +131,7 @@ impl Routes {
     }
 }
 
-/// The expressions of an object that can see series of `read`.
+/// Returns the expressions of an object that can read series of the counter `read`.
 fn expressions_over<'a>(name: &'a Name, object: &'a Object, read: &Counter) -> Vec<&'a str> {
     if let Some(stored) = StoredRule::of(name, object)
         && shares_a_cluster(stored.clusters, read)

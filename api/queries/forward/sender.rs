@@ -1,4 +1,4 @@
-//! Sends the requests of one queue. One is under way at a time, which keeps the samples of each series in order.
+//! Sends the requests of one queue. Only one request is sent at a time, which keeps the samples of each series in order.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,7 +16,7 @@ use tracing::warn;
 use crate::Opener;
 use crate::queue::{Queue, Request};
 
-/// How long samples wait for more to fill their request.
+/// Samples wait at most this long for more samples to fill their request.
 const LINGER: Duration = Duration::from_millis(500);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const PAUSE_MIN: Duration = Duration::from_millis(100);
@@ -24,7 +24,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
 const WARN_EVERY: Duration = Duration::from_secs(60);
 const QUOTE_CHARS_MAX: usize = 200;
-/// Older versions of Prometheus say this with the status 500, although no later try can succeed.
+/// Older versions of Prometheus return this error with the status 500, although a retry can't succeed.
 const TOO_OLD: &str = "too old sample";
 
 pub(crate) struct Sender {
@@ -63,7 +63,7 @@ impl Sender {
         Sender { name, queue, open, client: None, warned: None, failures: 0 }
     }
 
-    /// After `stop`, it ends as soon as the queue is empty.
+    /// Sends the queue's requests. After `stop` is cancelled, it returns as soon as the queue is empty.
     pub(crate) async fn run(mut self, stop: CancellationToken) {
         let mut sealed = Instant::now();
         loop {

@@ -1,4 +1,4 @@
-//! Aggregations. All but `quantile` hold only their groups, and not the series that went into them.
+//! Evaluates aggregations. Except for `quantile`, they keep only the state of each group in memory, and not the input series.
 
 use std::collections::BinaryHeap;
 use std::convert::identity;
@@ -112,7 +112,7 @@ impl Evaluator<'_> {
         )
     }
 
-    /// `topk` and `bottomk`. Of equal values, the series that came first wins.
+    /// Evaluates `topk` and `bottomk`. If values are equal, the series that came first wins.
     fn first(
         &self,
         Input { vector, grouping, grid }: Input,

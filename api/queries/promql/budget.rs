@@ -1,4 +1,4 @@
-//! What one evaluation may use, and has used.
+//! Sets the resource limits of one evaluation, and counts how much of them it has used.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -7,25 +7,26 @@ use std::time::Instant;
 
 use crate::{Error, Result};
 
-/// The values that are computed between two checks of the clock. They take well under a millisecond.
+/// The clock is checked each time this many values have been computed. Computing them takes well under a millisecond.
 const WORK_PER_CHECK: usize = 1 << 15;
 
 /// Settings and limits of an evaluation.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// How long a sample stands for its series.
+    /// A sample is used as the value of its series for at most this long.
     pub lookback_ms: i64,
-    /// The step of a subquery that names none.
+    /// The default step of a subquery.
     pub subquery_step_ms: i64,
-    /// Ranges begin after this time at the earliest, unless they have `offset` or `@`. Only for instant queries.
+    /// If this is set, ranges are shortened so that they begin after this time, unless they have `offset` or `@`. It applies only to
+    /// instant queries.
     pub ranges_after_ms: Option<i64>,
-    /// The most series of one selector.
+    /// One selector may select at most this many series.
     pub series_max: usize,
-    /// The most samples that are read from the store.
+    /// An evaluation may read at most this many samples from the store.
     pub samples_max: u64,
-    /// The most bytes that values and labels take at one time, those of the answer included.
+    /// Values and labels, including those of the answer, may use at most this many bytes at one time.
     pub memory_max: usize,
-    /// When to give up.
+    /// The evaluation fails if it is still running at this time.
     pub deadline: Option<Instant>,
     /// Ends the evaluation when it is set.
     pub cancelled: Option<Arc<AtomicBool>>,
@@ -88,7 +89,7 @@ impl Budget {
         }
     }
 
-    /// Counts work on so many values, and now and then checks whether to go on.
+    /// Counts the work for this number of values, and periodically checks whether the evaluation is cancelled or its time is up.
     #[inline]
     pub(crate) fn work(&self, values: usize) -> Result<()> {
         self.work.set(self.work.get() + values);

@@ -1,4 +1,4 @@
-//! Series as columns with a value for each step, and what holds them within the budget.
+//! Represents a series as a column with one value for each step. The containers here count their memory against the budget.
 
 use std::collections::HashMap;
 use std::ops::{Deref, DerefMut};
@@ -10,10 +10,10 @@ use crate::budget::{Budget, Held};
 use crate::expr::Grouping;
 use crate::{Error, Result, Samples};
 
-/// Stands where a series has no value. It is a signalling NaN, which no arithmetic yields.
+/// Marks a step at which a series has no value. It is a signalling NaN, which no arithmetic produces.
 pub(crate) const ABSENT: f64 = STALE;
 
-/// What an allocation and a place in a growing collection take beyond their content, roughly.
+/// The approximate extra bytes that an allocation and its slot in a growing collection need, in addition to their content.
 pub(crate) const OVERHEAD_BYTES: usize = 48;
 
 #[inline]
@@ -26,7 +26,7 @@ pub(crate) fn is_present(value: f64) -> bool {
 pub(crate) struct Grid {
     pub start_ms: i64,
     pub step_ms: i64,
-    /// At least 1.
+    /// The number of steps, which is at least 1.
     pub len: usize,
 }
 
@@ -51,9 +51,9 @@ impl Grid {
     }
 }
 
-/// A series on its way to the next operation, which may change the values in place.
+/// A series that is passed to the next operation, which may change the values in place.
 ///
-/// Two of them may have equal labels, if they have no step in common. Only [`Table`] puts such pieces together.
+/// Two such series may have equal labels, if they have no step in common. Only [`Table`] merges them.
 pub(crate) struct Series<'a> {
     pub labels: &'a Labels,
     /// Whether the metric name must be dropped. That is done only at the end, so most series never need new labels.
@@ -107,7 +107,7 @@ impl<T> DerefMut for Column<'_, T> {
     }
 }
 
-/// A series that is kept.
+/// An owned copy of a series, for an operation that needs the series later.
 pub(crate) struct Kept<'a> {
     pub labels: Labels,
     pub drops_name: bool,
@@ -130,7 +130,8 @@ impl<'a> Kept<'a> {
 pub(crate) struct Groups<'a, T> {
     grouping: &'a Grouping,
     indexes: HashMap<Box<[u8]>, usize, RandomState>,
-    /// The labels of the group that was last looked for. A known group is found without an allocation.
+    /// The encoded labels of the group that was last looked up. This buffer is reused, so that a known group is found without an
+    /// allocation.
     key: Vec<u8>,
     pub items: Vec<T>,
     budget: &'a Budget,

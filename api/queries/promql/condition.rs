@@ -13,11 +13,11 @@ use crate::{Inputs, Need, Result, bad};
 /// Whether a condition holds.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Verdict {
-    /// It has results, and no series fails.
+    /// The condition has results, and no series fails it.
     Holds,
     /// This series fails, with its value.
     Fails(Labels, f64),
-    /// It has no result, or this selector has no current series.
+    /// The condition has no result, or this selector has no current series.
     NoData(Option<String>),
     /// With [`crate::Options::ranges_after_ms`]: a rate has only the first of the two samples that it needs.
     TooEarly,
@@ -84,7 +84,7 @@ impl Evaluator<'_> {
         Ok(measured(self.table(vector, grid)?.drain().map(|(labels, column)| (labels, column[0]))))
     }
 
-    /// The series that fail a part of a condition. Without a comparison, as in `probe_success`, zero fails.
+    /// Returns the series that fail a part of a condition. If there is no comparison, as in `probe_success`, a series fails if it is zero.
     fn failures(&self, condition: &Vector, grid: Grid) -> Result<Values> {
         let passed = || self.values(condition, grid);
         if let Some(operand) = compared(condition) {
@@ -113,7 +113,7 @@ impl Evaluator<'_> {
     }
 }
 
-/// What a comparison judges: for `errors < 1`, that is `errors`.
+/// Returns the operand that a comparison tests. For `errors < 1`, that is `errors`.
 fn compared(vector: &Vector) -> Option<&Vector> {
     match vector {
         Vector::WithScalar(operand, operation, _) if operation.is_filter => Some(operand),

@@ -1,6 +1,7 @@
 //! Walks an expression, and passes each series of a vector to a sink.
 //!
-//! An operation evaluates its other operands before the one that streams, so only one selector is open at a time.
+//! An operation streams the series of one operand, and evaluates its other operands completely before that. So only one selector is open
+//! at a time.
 
 use std::cell::{OnceCell, RefCell};
 
@@ -15,20 +16,20 @@ use crate::math::{beyond_quantiles, clamp, combine};
 use crate::rollups::Caveat;
 use crate::{Answer, Error, Result, Storage, Value, format_value};
 
-/// The most warnings of an answer, and the most infos.
+/// An answer has at most this many warnings, and at most this many infos.
 const NOTES_MAX: usize = 10;
 
 pub(crate) struct Evaluator<'a> {
     pub storage: &'a dyn Storage,
     pub budget: &'a Budget,
-    /// What `@ start()` and `@ end()` mean.
+    /// The times to which `@ start()` and `@ end()` refer.
     pub start_ms: i64,
     pub end_ms: i64,
     pub warnings: Notes,
     pub infos: Notes,
-    /// See [`crate::Answer::partial`].
+    /// The first warning that a part of the range was left out; see [`crate::Answer::partial`].
     pub partial: OnceCell<String>,
-    /// Takes note of the series that are read.
+    /// If this is set, it collects statistics about the series that are read.
     pub survey: Option<&'a Survey>,
     /// If this is set, columns hold bounds for these cells instead of numbers.
     pub cells: Option<Cells>,
@@ -62,7 +63,7 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// A result with the remarks on it.
+    /// Builds an answer from a result and the collected warnings and infos.
     pub(crate) fn answer(&self, value: Value) -> Answer {
         Answer {
             value,
@@ -101,7 +102,7 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// The parameter of a quantile, with a warning if it is out of range.
+    /// Evaluates the parameter of a quantile, and adds a warning if it is not between 0 and 1.
     pub(crate) fn share(&self, scalar: &Scalar, grid: Grid) -> Result<Column<'a>> {
         let shares = self.scalar(scalar, grid)?;
         if let Some(share) = shares.iter().find(|share| beyond_quantiles(**share).is_some()) {
@@ -167,7 +168,7 @@ impl<'a> Evaluator<'a> {
         sink(Series { labels, drops_name: false, values: &mut values? })
     }
 
-    /// `function` gets the step and the value.
+    /// Replaces each value of a vector with the result of `function`, which gets the step and the value.
     fn map(
         &self,
         vector: &Vector,
@@ -217,7 +218,7 @@ impl<'a> Evaluator<'a> {
         })
     }
 
-    /// The value where the vector has exactly one, and elsewhere NaN.
+    /// Returns the vector's value at each step where it has exactly one series, and NaN at the other steps.
     fn only_value(&self, vector: &Vector, grid: Grid) -> Result<Column<'a>> {
         let mut only = self.column(grid, ABSENT)?;
         self.vector(vector, grid, &mut |series| {

@@ -1,11 +1,11 @@
-//! A checked query. Each type of PromQL is a type here, so the evaluator meets no wrong operand.
+//! The tree of a type-checked query. Each type of PromQL has its own Rust type, so the evaluator never gets an operand of the wrong type.
 
 use regex::Regex;
 use rscaler_labels::{Labels, Matcher};
 
 use crate::math::Op;
 
-/// The most distance of a time from 1970, in ms. Sums of such times and of all durations of a query can't overflow.
+/// A time may be at most this many ms before or after 1970. So a sum of such times and of all durations of a query can't overflow.
 pub(crate) const TIME_MS_MAX: i64 = 1 << 60;
 
 #[derive(Debug)]
@@ -136,7 +136,7 @@ pub(crate) enum SetOp {
     Unless,
 }
 
-/// A choice of labels.
+/// Selects the labels by which series are grouped or matched.
 #[derive(Clone, Debug)]
 pub(crate) enum Grouping {
     Only(Vec<String>),

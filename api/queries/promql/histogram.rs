@@ -1,4 +1,4 @@
-//! Estimates from classic histograms: series that count the observations up to the bound in their label `le`.
+//! Computes estimates from classic histograms. Each series of such a histogram counts the observations up to the bound in its label `le`.
 
 use crate::Result;
 use crate::aggregate::Input;
@@ -9,7 +9,7 @@ use crate::math::beyond_quantiles;
 
 const BOUND: &str = "le";
 
-/// Counts that differ by less than this share of their sum differ only by rounding.
+/// If two counts differ by less than this fraction of their sum, the difference is treated as a rounding error.
 const TOLERANCE: f64 = 1e-12;
 
 #[derive(Clone, Copy)]
@@ -78,7 +78,7 @@ impl Evaluator<'_> {
     }
 }
 
-/// The buckets of one step. Those with equal bounds, such as `1` and `1.0`, become one.
+/// Collects the buckets of one step. Buckets with equal bounds, such as `1` and `1.0`, are merged.
 fn gather(columns: &[(f64, Column)], step: usize, out: &mut Vec<Bucket>) {
     out.clear();
     out.extend(
@@ -139,7 +139,8 @@ fn fraction(lower: f64, upper: f64, buckets: &[Bucket]) -> f64 {
     (rank(upper) - rank(lower)) / total.count
 }
 
-/// Takes the observations of a bucket to be spread evenly. The first starts at zero, unless its bound is not above that.
+/// Estimates the number of observations up to `value`, assuming that they are spread evenly within each bucket. The first bucket starts at
+/// zero, unless its bound is zero or less.
 fn count_up_to(value: f64, buckets: &[Bucket]) -> Option<f64> {
     let mut below =
         Bucket { bound: if buckets[0].bound <= 0.0 { f64::NEG_INFINITY } else { 0.0 }, count: 0.0 };

@@ -1,4 +1,5 @@
-//! What the results of a query depend on. With that, a rule can tell a result that has ended from one that was not measured.
+//! Finds the selectors that the results of a query depend on. A rule uses them to distinguish a result that has ended from one that was
+//! not measured.
 
 use std::collections::BTreeSet;
 
@@ -23,19 +24,19 @@ pub struct Inputs {
 /// A selector, and what is done with its samples.
 #[derive(Clone, Debug)]
 pub struct Input {
-    /// What it selects.
+    /// The matchers of the selector.
     pub matchers: Vec<Matcher>,
     /// The time after its `@`, if that is a number.
     pub at_ms: Option<i64>,
-    /// How far in the past it looks.
+    /// How far the selector's times are shifted into the past.
     pub offset_ms: i64,
-    /// What a series must have to count.
+    /// The samples that a selected series needs for a correct result.
     pub need: Need,
-    /// Whether it is one side of an `or`, and so may well find nothing.
+    /// Whether the selector is on one side of an `or`, so that it is normal if it finds nothing.
     pub is_alternative: bool,
-    /// For how much longer subqueries around it keep seeing a sample.
+    /// How much longer the subqueries around the selector keep seeing a sample.
     pub kept_ms: i64,
-    /// How much later they may begin to see one, because they look only at their steps.
+    /// How much later those subqueries may first see a sample, because they evaluate only at their steps.
     pub late_ms: i64,
     /// The groupings of the joins and aggregations around the selector. A label ties its series to a result only if all of them include
     /// it.
@@ -48,7 +49,7 @@ impl Input {
         self.ties.iter().all(|grouping| grouping.has(label))
     }
 
-    /// Makes it an input of the series that `outer` selects.
+    /// Makes this an input of the series that `outer` selects, by adding the groupings and the offset of `outer`.
     pub fn nest_in(&mut self, outer: &Input) {
         self.ties.extend(outer.ties.iter().cloned());
         self.offset_ms += outer.offset_ms;
@@ -58,15 +59,15 @@ impl Input {
 /// The samples that a series needs for a true result. The numbers are the length of the range, in ms.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Need {
-    /// A current one.
+    /// The series needs a current sample.
     Latest,
-    /// One in the range.
+    /// The series needs one sample in the range.
     One(i64),
-    /// Two in the range.
+    /// The series needs two samples in the range.
     Two(i64),
-    /// Samples near both ends of the range. Otherwise a rate is too low.
+    /// The series needs samples near both ends of the range. Otherwise a rate is too low.
     Whole(i64),
-    /// No long gap anywhere in the range. Otherwise a sum or a count is too low.
+    /// The series must have no long gap anywhere in the range. Otherwise a sum or a count is too low.
     Unbroken(i64),
 }
 

@@ -17,7 +17,7 @@ struct Partners<'a> {
     matched: Column<'a, bool>,
 }
 
-/// For each step, two partners that both have a value. That is an error only if the other side has any series then.
+/// For each step, two partners that both have a value. That is an error only if the other side has a series at that step.
 type Clashes<'a> = Option<Column<'a, Option<(Labels, Labels)>>>;
 
 impl<'a> Evaluator<'a> {

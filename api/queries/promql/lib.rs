@@ -43,13 +43,13 @@ pub use text::{format_value, parse_duration_ms};
 /// Why a query has no answer.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Error {
-    /// The query or its times are wrong, whatever the data.
+    /// The query or its times are invalid, regardless of the data.
     #[error("{0}")]
     BadQuery(String),
-    /// The query does not fit the data.
+    /// The query can't be evaluated on this data.
     #[error("{0}")]
     Execution(String),
-    /// The query needs more than it may have.
+    /// The query exceeds a resource limit.
     #[error("{0}")]
     Limit(String),
     /// [`Options::deadline`] has passed.

@@ -1,4 +1,4 @@
-//! Arithmetic, in the order of operations that Prometheus has, so that the results agree to the last digits.
+//! Arithmetic that does its operations in the same order as Prometheus, so that the results agree to the last digits.
 
 use crate::column::{ABSENT, is_present};
 use crate::expr::{Operation, Order};
@@ -63,7 +63,7 @@ impl Op {
 }
 
 impl Operation {
-    /// Applies it at the steps where `values` has a value. A filter leaves those that pass as they are.
+    /// Applies the operation at the steps where `values` has a value. A filter leaves the values that pass it unchanged.
     pub(crate) fn apply(self, values: &mut [f64], others: &[f64]) {
         // The common operators get loops of their own, which the compiler vectorises.
         match (self.op, self.is_mirrored) {
@@ -114,7 +114,7 @@ impl Order {
     }
 }
 
-/// Interpolates between the two nearest values, of which there is at least one. NaN counts as the least.
+/// Computes a quantile by interpolating between the two nearest values. `values` must not be empty. NaN counts as the smallest value.
 pub(crate) fn quantile(share: f64, values: &mut [f64]) -> f64 {
     if let Some(result) = beyond_quantiles(share) {
         return result;
@@ -126,7 +126,7 @@ pub(crate) fn quantile(share: f64, values: &mut [f64]) -> f64 {
     *lower * (1.0 - rank.fract()) + upper * rank.fract()
 }
 
-/// The result of any quantile whose share is not between 0 and 1.
+/// Returns the result of a quantile whose share is not between 0 and 1, or `None` if the share is valid.
 pub(crate) fn beyond_quantiles(share: f64) -> Option<f64> {
     (!(0.0..=1.0).contains(&share)).then_some(share * f64::INFINITY)
 }
@@ -145,7 +145,7 @@ pub(crate) trait Fold: Clone + Default {
     }
 }
 
-/// A sum that keeps what rounding loses (Kahan and Neumaier).
+/// A compensated sum (Kahan and Neumaier), which keeps track of rounding errors.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Sum {
     rounded: f64,
@@ -167,7 +167,7 @@ impl Fold for Sum {
     }
 }
 
-/// A sum divided at the end, or a running mean once the sum would overflow.
+/// Computes a mean by dividing the sum at the end. If the sum would overflow, it switches to a running mean.
 #[derive(Clone, Default)]
 pub(crate) struct Mean {
     sum: Sum,
@@ -238,7 +238,7 @@ impl Fold for Count {
     }
 }
 
-/// The greatest or least value. It is NaN only if all are.
+/// The greatest or the least value. The result is NaN only if all values are NaN.
 #[derive(Clone)]
 pub(crate) struct Extreme<const IS_MAX: bool>(f64);
 

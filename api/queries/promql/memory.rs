@@ -6,11 +6,11 @@ use rscaler_labels::{Labels, Matcher, STALE};
 
 use crate::{Samples, SeriesSet, Storage, StorageError};
 
-/// Stands for a native histogram in Prometheus's test files.
+/// Represents a native histogram from Prometheus's test files.
 #[cfg(test)]
 pub(crate) const NATIVE: f64 = f64::from_bits(0x7ff8_0000_0000_0bad);
 
-/// Series that are not stored anywhere.
+/// A store that holds its series only in memory.
 #[derive(Default)]
 pub struct Memory {
     series: BTreeMap<Labels, BTreeMap<i64, f64>>,
@@ -20,7 +20,7 @@ pub struct Memory {
 }
 
 impl Memory {
-    /// Adds samples. One replaces another of the same time.
+    /// Adds samples. A new sample replaces an existing one with the same time.
     pub fn add(&mut self, labels: Labels, samples: impl IntoIterator<Item = (i64, f64)>) {
         self.series.entry(labels).or_default().extend(samples);
     }

@@ -111,7 +111,7 @@ impl Windows<'_> {
         }
     }
 
-    /// Computes again the steps whose windows have rollups. Returns whether there are any.
+    /// Recomputes the steps whose windows contain rollups. Returns whether there are such steps.
     fn compute_from_rollups(&self, function: OverTime, out: &mut [f64]) -> Result<bool> {
         let Some(newest) = self.samples.rollups.last() else { return Ok(false) };
         let reading = rollups::reading(function);
@@ -203,7 +203,7 @@ impl Windows<'_> {
 
     fn extreme<const IS_MAX: bool>(&self, out: &mut [f64]) -> Result<()> {
         let values = &self.samples.values;
-        // The samples that no later one beats, so the best comes first.
+        // Holds the indexes of the samples that are not beaten by a later sample, so the first one is the window's extreme.
         let mut candidates = VecDeque::new();
         let mut next = 0;
         self.slide(1, out, |_, window| {
@@ -220,13 +220,13 @@ impl Windows<'_> {
         })
     }
 
-    /// The change between the first and the last sample, stretched to the ends of the window.
+    /// Computes the change between the first and the last sample, extrapolated to the ends of the window.
     fn extrapolate(&self, function: OverTime, out: &mut [f64]) -> Result<()> {
         let Samples { times, values, .. } = self.samples;
         let is_counter = function != OverTime::Delta;
         let mut resets = Events::new(if is_counter { values } else { &[] }, |old, new| new < old);
         let divisor = if function == OverTime::Rate { seconds(self.length_ms) } else { 1.0 };
-        // With regular samples, the spacing repeats from step to step, and all but one division are saved.
+        // Cache the extrapolation. With regular samples, the spacing is the same at each step, so this saves all divisions but one.
         let mut known = None::<(_, Stretch)>;
         self.slide(2, out, |step, window| {
             let first = window.start;
@@ -247,7 +247,7 @@ impl Windows<'_> {
     }
 }
 
-/// The seconds that the samples of a window span, and those that they are taken to stand for before and after.
+/// The seconds that the samples of a window span, and the seconds by which they are extrapolated before and after.
 #[derive(Clone, Copy)]
 struct Stretch {
     sampled: f64,
@@ -272,7 +272,7 @@ impl Stretch {
         Stretch { full_factor: stretch.factor(divisor), ..stretch }
     }
 
-    /// Stretches a change. `counter` is the first value, if it is of a counter.
+    /// Extrapolates a change. If the series is a counter, `counter` is its first value in the window.
     #[inline]
     fn apply(self, change: f64, counter: Option<f64>, divisor: f64) -> f64 {
         if let Some(first) = counter.filter(|first| change > 0.0 && *first >= 0.0) {

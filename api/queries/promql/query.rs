@@ -12,7 +12,7 @@ use crate::parse::prepare;
 use crate::text::DURATION_MS_MAX;
 use crate::{Options, Result, Samples, Storage, Verdict, bad};
 
-/// The most steps of a range query after its first, as in Prometheus.
+/// A range query may have at most this many steps after its first, as in Prometheus.
 pub(crate) const STEPS_MAX: i64 = 11_000;
 
 /// A parsed query. Cheap to clone.
@@ -21,7 +21,7 @@ pub struct Query {
     pub(crate) expr: Arc<Expr>,
 }
 
-/// What an instant query yields.
+/// The type of the result of an instant query.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ValueType {
     /// A number.
@@ -37,13 +37,12 @@ pub enum ValueType {
 /// The result of a query, and remarks on it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Answer {
-    /// The result.
     pub value: Value,
-    /// What is probably wrong. At most ten.
+    /// At most ten messages about things that are probably wrong.
     pub warnings: Vec<String>,
     /// If the query has left out a part of its range: the first warning that says so.
     pub partial: Option<String>,
-    /// What may be wrong. At most ten.
+    /// At most ten messages about things that may be wrong.
     pub infos: Vec<String>,
     /// How many samples the store gave.
     pub samples_read: u64,
@@ -71,7 +70,7 @@ impl Query {
         Ok(Query { expr: Arc::new(prepare::parse(text)?) })
     }
 
-    /// What [`Query::instant`] yields.
+    /// Returns the type of the result of [`Query::instant`].
     pub fn value_type(&self) -> ValueType {
         match *self.expr {
             Expr::Scalar(_) => ValueType::Scalar,
@@ -86,7 +85,7 @@ impl Query {
         matches!(&*self.expr, Expr::Vector(vector) if vector.filters())
     }
 
-    /// What its results depend on.
+    /// Returns the selectors that the query's results depend on.
     pub fn inputs(&self) -> crate::Inputs {
         crate::Inputs::of(&self.expr)
     }
@@ -239,7 +238,7 @@ fn answer(
     Ok(evaluator.answer(value))
 }
 
-/// The samples of a range vector themselves.
+/// Returns the raw samples of a range vector.
 fn window(evaluator: &Evaluator, range: &Range, grid: Grid) -> Result<Value> {
     let mut matrix = Matrix::new(evaluator.budget);
     evaluator.range(range, evaluator.shifted(grid, range.shift), 0, &mut |labels, samples| {

@@ -1,7 +1,8 @@
-//! Evaluates over rollups where the samples are gone.
+//! Evaluates functions over rollups, for times whose raw samples have expired.
 //!
-//! A window that is made of whole rollups gets the result of its samples. Of a rollup at its edge, it gets the part that it covers, as
-//! if the samples had been evenly spaced and had changed steadily. So a window that is shorter than a rollup gets a value, too.
+//! If a window consists of whole rollups, the result is the same as for their samples. If it covers only a part of a rollup, that part is
+//! estimated, as if the samples had been evenly spaced and had changed steadily. So a window that is shorter than a rollup gets a value,
+//! too.
 
 use std::ops::Range;
 
@@ -11,10 +12,10 @@ use crate::expr::OverTime;
 use crate::select::first_after;
 use crate::{Rollup, Samples};
 
-/// Rollups are as good as samples if a window or a step has this many.
+/// Rollups may replace raw samples if a window or a step contains at least this many of them.
 pub(crate) const PER_WINDOW_MIN: i64 = 5;
 
-/// A rollup has a trend if its values span at most this many times the way from its first to its last.
+/// A rollup has a trend if its maximum minus its minimum is at most this many times the change from its first value to its last.
 const TREND_RANGE_MAX: f64 = 2.0;
 
 /// How a function interprets the values of a rollup.
@@ -22,7 +23,7 @@ const TREND_RANGE_MAX: f64 = 2.0;
 pub(crate) enum Reading {
     Counter,
     Gauge,
-    /// Values that were measured, and none in between.
+    /// The function uses only values that were measured, so none are interpolated.
     Samples,
 }
 
@@ -40,7 +41,7 @@ pub(crate) fn reading(function: OverTime) -> Option<Reading> {
 
 /// How rollups have affected a result.
 pub(crate) enum Caveat {
-    /// `irate` is only a mean.
+    /// The result of `irate` is only a mean rate.
     MeanRate,
     /// This function has left out a part of its range.
     NeedsSamples(&'static str),
@@ -83,7 +84,7 @@ pub(crate) fn caveat(function: OverTime) -> Option<Caveat> {
     Some(Caveat::NeedsSamples(name))
 }
 
-/// A place in the rollups and samples of a series. The times that it is asked for must not move back.
+/// A position in the rollups and samples of a series. Each call must pass a time that is not earlier than that of the previous call.
 #[derive(Default)]
 pub(crate) struct Cursor {
     rollups: Range<usize>,
@@ -103,7 +104,7 @@ impl Cursor {
         latest(self.begun(rollups, time).last()?, time, lookback_ms)
     }
 
-    /// The rollups and samples after `start_ms` and up to `end_ms` as one rollup, and how many there are.
+    /// Merges the rollups and samples after `start_ms` and up to `end_ms` into one rollup. Also returns how many there are.
     pub(crate) fn summary(
         &mut self,
         samples: &Samples,
@@ -136,7 +137,7 @@ fn latest(rollup: &Rollup, time: i64, lookback_ms: i64) -> Option<(i64, f64)> {
     if time < rollup.last_ms {
         return Some((rollup.first_ms, rollup.first));
     }
-    // The stale marker came when the next sample was due.
+    // If the series has ended, its stale marker is assumed to be at the time when the next sample was due.
     let lasts_ms = if rollup.has_ended { spacing_ms(rollup).clamp(1, lookback_ms) } else { lookback_ms };
     (time - rollup.last_ms < lasts_ms).then_some((rollup.last_ms, rollup.last))
 }

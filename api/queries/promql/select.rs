@@ -7,16 +7,16 @@ use crate::eval::Evaluator;
 use crate::expr::{At, Range, Selector, Shift, Source, Vector};
 use crate::{Error, Result, Rollup, Samples, SeriesSet, StorageError, rollups};
 
-/// Enough for a year in steps of a minute.
+/// A subquery may have at most this many steps. That is enough for a year in steps of a minute.
 const SUBQUERY_STEPS_MAX: i64 = 1_000_000;
 
-/// A time and a value, and an index that a function over time may keep.
+/// The memory for one sample: a time, a value, and an index that a function over time may keep.
 const BYTES_PER_SAMPLE: usize = 24;
 
 type Reader<'a> = &'a mut dyn FnMut(&Labels, &mut Samples) -> Result<()>;
 
 impl Evaluator<'_> {
-    /// The times that the steps look at.
+    /// Returns the times of the steps after `@` and `offset` are applied.
     pub(crate) fn shifted(&self, grid: Grid, shift: Shift) -> Grid {
         let (start_ms, step_ms) = match shift.at {
             None => (grid.start_ms, grid.step_ms),
@@ -42,7 +42,7 @@ impl Evaluator<'_> {
             .map_or(range.length_ms, |cutoff| range.length_ms.min(ends.end_ms() - cutoff))
     }
 
-    /// For each step, what `pick` makes of the time and value of the latest sample, unless that is too old or stale.
+    /// For each step, calls `pick` with the time and the value of the latest sample, unless that sample is too old or is a stale marker.
     pub(crate) fn latest(
         &self,
         selector: &Selector,
@@ -55,7 +55,7 @@ impl Evaluator<'_> {
         let lookback_ms = self.budget.options.lookback_ms;
         let mut column = self.column(grid, ABSENT)?;
         let from_ms = grid.start_ms - lookback_ms + 1;
-        // The steps of a subquery would carry an older sample into its range.
+        // Apply the cutoff within a subquery, because its steps would otherwise carry an older sample into its range.
         let cutoff = if grid.start_ms < self.start_ms { self.cutoff(grid, selector.shift) } else { None };
         self.stored(
             |series_max| self.storage.select_latest(&selector.matchers, from_ms, grid.end_ms(), series_max),
@@ -95,7 +95,7 @@ impl Evaluator<'_> {
             Source::Stored(matchers) => {
                 let select = |series_max| self.storage.select(matchers, from_ms, to_ms, series_max);
                 self.stored(select, rollup_ms, &mut |labels, samples, _| {
-                    // Without an early exit, the search is vectorised.
+                    // This uses `fold` and not `any`, because the compiler can vectorise a search that has no early exit.
                     if samples.values.iter().fold(false, |found, value| found | is_stale(*value)) {
                         let mut values = samples.values.iter();
                         samples.times.retain(|_| values.next().is_some_and(|value| !is_stale(*value)));

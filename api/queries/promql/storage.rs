@@ -1,4 +1,4 @@
-//! What the evaluator needs of a store.
+//! The interface through which the evaluator reads a store of series.
 
 use rscaler_labels::{Labels, Matcher};
 
@@ -16,7 +16,7 @@ pub trait Storage {
         series_max: usize,
     ) -> Result<Box<dyn SeriesSet + '_>, StorageError>;
 
-    /// The same for a selector of the latest samples. A series with a [longer lookback](SeriesSet::longer_lookback_ms) is
+    /// Like `select`, for the latest samples. A series with a [longer lookback](SeriesSet::longer_lookback_ms) is
     /// selected and read from that much earlier on.
     ///
     /// # Errors
@@ -31,7 +31,7 @@ pub trait Storage {
         self.select(matchers, from_ms, to_ms, series_max)
     }
 
-    /// Before this time, only rollups are left.
+    /// Returns the time since which raw samples are kept. Before it, the store has only rollups.
     fn raw_since_ms(&self) -> i64 {
         i64::MIN
     }
@@ -49,10 +49,11 @@ pub trait SeriesSet {
     /// If the store fails.
     fn read(&mut self, index: usize, out: &mut Samples) -> Result<(), StorageError>;
 
-    /// Says that rollups of up to this width are as good as samples. Otherwise they stand in only for samples that are gone.
+    /// Allows the store to return rollups of up to this width in place of raw samples. Without this call, it returns rollups only for
+    /// times whose samples have expired.
     fn accept_rollups(&mut self, _width_ms: i64) {}
 
-    /// For how much longer than usual a sample of the series at `index` counts, because they come seldom.
+    /// Returns how much longer than the usual lookback a sample of the series at `index` stays valid, because its samples are far apart.
     fn longer_lookback_ms(&self, _index: usize) -> i64 {
         0
     }
@@ -61,11 +62,11 @@ pub trait SeriesSet {
 /// The samples of one series, ordered by time.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Samples {
-    /// In ms since the Unix epoch.
+    /// The times of the samples, in ms since the Unix epoch.
     pub times: Vec<i64>,
-    /// One for each time.
+    /// One value for each entry of `times`.
     pub values: Vec<f64>,
-    /// What stands in for the samples before these, ordered by time and without overlaps. An answer has none.
+    /// The rollups that replace the samples before `times`. They are ordered by time, and do not overlap. The answer of a query has none.
     pub rollups: Vec<Rollup>,
 }
 
@@ -90,7 +91,7 @@ pub struct Rollup {
     pub count: u32,
     /// What a counter has gained from the first to the last sample.
     pub increase: f64,
-    /// Whether the series ends after it.
+    /// Whether the series ends after this rollup.
     pub has_ended: bool,
     /// Whether only `min`, `max`, `sum` and `count` are known. The first and the last value are then the mean.
     pub is_estimated: bool,
@@ -130,7 +131,7 @@ pub enum StorageError {
     /// More series match than were allowed.
     #[error("too many series match")]
     TooManySeries,
-    /// Its data can't be read.
+    /// The store's data can't be read.
     #[error("{0}")]
     Failed(String),
 }

@@ -55,10 +55,10 @@ pub(crate) fn format_plain(value: f64, out: &mut String) {
     } else if value == f64::NEG_INFINITY {
         write!(out, "-Inf")
     } else if (whole as f64).to_bits() == value.to_bits() && value.abs() < 1e15 {
-        // Several times faster, and most values are whole.
+        // Format it as an integer, which is several times faster. Most values are whole numbers.
         out.write_str(itoa::Buffer::new().format(whole))
     } else if (1e-4..1e15).contains(&value.abs()) {
-        // The same digits as below in a third of the time. In this range it writes no exponent.
+        // `zmij` writes the same digits as the code below, in a third of the time. In this range it writes no exponent.
         out.write_str(zmij::Buffer::new().format_finite(value))
     } else {
         write!(out, "{value}")

@@ -1,10 +1,11 @@
 //! Decides which host the result of a trigger is about, and so where its steps run.
 //!
-//! Any series may have any `instance`: the web hosts may well probe a database. So a series that names a host outside of its
-//! [`scope`] is stored, and raises alerts, but these don't get that host. A result with the label `cluster` shows its scope. Any
-//! other is traced back to the stored series, also through recording rules and `ALERTS`. If foreign series are among them, the
-//! expression is evaluated again without these, and a result that is still there keeps its host. This happens at each evaluation,
-//! so it does not matter how or when a series was written.
+//! Any series may have any `instance`: the web hosts may well probe a database. A series is *foreign* if it names a host outside of its
+//! [`scope`]. It is stored, and raises alerts, but these alerts are not attributed to that host.
+//!
+//! If a result has the label `cluster`, that shows its scope. Any other result is traced back to the stored series, also through recording
+//! rules and `ALERTS`. If some of these are foreign, the expression is evaluated again without them, and a result that is still there
+//! keeps its host. This happens at each evaluation, so it does not matter how or when a series was written.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::ControlFlow;
@@ -23,9 +24,9 @@ use crate::results::{host_of_instance, locate, nodes_named};
 use crate::select::Selection;
 use crate::{AT_ONCE, Querier, bounds, scope};
 
-/// The longest chain of rules that is followed. What lies beyond counts as foreign.
+/// A series is traced back through at most this many rules. If the chain is longer, the series counts as foreign.
 const DEPTH_MAX: usize = 64;
-/// The most evaluations of another rule that are repeated. If more are needed, any foreign series among its inputs makes the result
+/// At most this many evaluations of another rule are repeated. If more are needed, any foreign series among its inputs makes the result
 /// foreign.
 const STEPS_MAX: i64 = 1000;
 
@@ -40,7 +41,7 @@ struct Claim {
     cluster: Name,
 }
 
-/// A result of an expression, with the position of the claim that rests on it.
+/// A result of an expression, with the position of the claim that depends on it.
 type Traced = (usize, Labels);
 
 /// A stored series that may have given a result the name of its host.
@@ -56,9 +57,9 @@ struct Lead {
 enum Source {
     Entitled,
     Foreign,
-    /// The rule has not read it.
+    /// The rule has not read this series.
     Unread,
-    /// It depends on what this counter has read.
+    /// This counter has computed the series, so the answer depends on the series that the counter has read.
     Computed(Arc<str>),
 }
 
@@ -78,7 +79,7 @@ struct Tracer<'a> {
     circular: BTreeSet<Arc<str>>,
     /// Whether a series of such a rule is foreign to a claim. It is traced only once.
     verdicts: BTreeMap<(usize, SeriesId), bool>,
-    /// By counter.
+    /// Caches the scope of each counter.
     scopes: HashMap<Arc<str>, Vec<ClusterSelector>>,
 }
 
@@ -190,7 +191,7 @@ impl Tracer<'_> {
         Ok(foreign)
     }
 
-    /// The foreign series of one selector. Adds those to `unread` that the querier sees, but the rule does not.
+    /// Returns the foreign series of one selector. Series that the querier sees, but the rule does not read, are added to `unread`.
     fn foreign_leads(
         &mut self,
         evaluated: &Evaluated,
@@ -227,7 +228,7 @@ impl Tracer<'_> {
         Ok(foreign)
     }
 
-    /// Those series of a counter that it has computed from foreign ones.
+    /// Returns the series of a counter that it has computed from foreign series.
     fn foreign_of_rule(
         &mut self,
         counter: &Arc<str>,
@@ -272,7 +273,7 @@ impl Tracer<'_> {
         from_ms: i64,
         to_ms: i64,
     ) -> Result<Vec<Lead>, StorageError> {
-        /// The most leads of one selector. This limits the memory that their labels take.
+        /// One selector may have at most this many leads. This limits the memory that their labels take.
         const LEADS_MAX: usize = 1 << 20;
         if !["node", "instance"].iter().any(|label| input.is_tied_by(label) || is_replaced(inputs, label)) {
             return Ok(Vec::new());
@@ -282,7 +283,8 @@ impl Tracer<'_> {
         let mut by_host: HashMap<&str, Vec<usize>> = HashMap::new();
         for (at, (claim, labels)) in results.iter().enumerate() {
             let claim = &self.claims[*claim];
-            // An outer expression may have cut the host's name out of these labels.
+            // Also search for addresses that contain the host's name, because an outer expression may have extracted the name from these
+            // labels.
             let mut names = BTreeSet::from([claim.node.as_str()]);
             names.extend(
                 hosts_in(labels)
@@ -379,7 +381,7 @@ fn hosts_in(labels: &Labels) -> [&str; 2] {
     [labels.get("node"), host_of_instance(labels.get("instance"))]
 }
 
-/// What `label_replace` may cut out of an address or a URL: each part, with all, some or none of its domain.
+/// Returns the names that `label_replace` may extract from an address or a URL: each part, with all, some or none of its domain.
 fn parts_of(address: &str) -> impl Iterator<Item = &str> {
     address
         .split([':', '/', '@'])
@@ -391,7 +393,7 @@ fn is_replaced(inputs: &Inputs, label: &str) -> bool {
     inputs.made_labels.contains(label) || inputs.copied_labels.contains(label)
 }
 
-/// Whether no label of a result rules out that it has come from this series.
+/// Returns whether the result may have come from this series, which is the case if none of its labels contradicts that.
 fn agrees(inputs: &Inputs, input: &Input, series: &Labels, result: &Labels) -> bool {
     let mut kept = result
         .iter()
@@ -399,8 +401,9 @@ fn agrees(inputs: &Inputs, input: &Input, series: &Labels, result: &Labels) -> b
     kept.all(|(name, value)| ["", value].contains(&series.get(name)))
 }
 
-/// Whether the author of an expression acts across clusters on purpose: it sets `node` itself, from a source that no third cluster
-/// can add to. Only an admin of everything can let a peer scrape.
+/// Returns whether the author of an expression acts across clusters on purpose. That is so if the expression sets `node` itself, from a
+/// source to which no third cluster can add series. A scrape by a peer is such a source, because only an admin of everything can configure
+/// one.
 fn is_chosen(state: &State, inputs: &Inputs, input: &Input, counter: &str) -> bool {
     let names_source = input.matchers.iter().any(|matcher| {
         let kind = match matcher.name() {

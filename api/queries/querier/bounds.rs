@@ -1,4 +1,4 @@
-//! `le="1"` and `le="1.0"` are one bucket. A scrape stores the second, as Prometheus 3 does, and an agent may send either.
+//! Treats `le="1"` and `le="1.0"` as the same bucket. A scrape stores `1.0`, as Prometheus 3 does, but an agent may send either form.
 
 use std::borrow::Cow;
 

@@ -10,12 +10,12 @@ use rscaler_series::labelled::{PLACE, PostingList};
 
 use crate::{AT_ONCE, Querier};
 
-/// The series that are in one of the lists `any`, and in each of `all`.
+/// The series that are in at least one list of `any`, and in every list of `all`.
 #[derive(Default)]
 pub(crate) struct Candidates {
-    /// `None` if no matcher gives a choice of lists.
+    /// This is `None` if no matcher selects a union of lists.
     pub(crate) any: Option<Vec<PostingList>>,
-    /// The shortest first.
+    /// These lists are sorted by length, the shortest first.
     pub(crate) all: Vec<PostingList>,
 }
 
@@ -145,7 +145,7 @@ impl Querier {
     }
 }
 
-/// Applies the matcher to a value in the index. Of a place, only the name of its node is compared.
+/// Applies the matcher to a value in the index. If the value is a place, only the name of its node is compared.
 fn matches_indexed(matcher: &Matcher, label: &str, value: &str) -> bool {
     let compared = if label == PLACE { Owner::of(value).node().unwrap_or_default() } else { value };
     matcher.matches(compared)

@@ -1,4 +1,4 @@
-//! Whether a condition holds on one node. It sees only the series of that node, and each of them must pass.
+//! Checks whether a condition holds on one node. The condition sees only the series of that node, and each of them must pass.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,13 +19,13 @@ const SERIES_CHARS_MAX: usize = 200;
 
 /// What the readings of a node say about a condition.
 pub(crate) enum Finding {
-    /// It holds for the readings of this time.
+    /// The condition holds for the readings of this time.
     Holds(Timestamp),
-    /// A series fails it, or the readings themselves keep failing.
+    /// A series fails the condition, or the readings themselves keep failing.
     Fails(String),
-    /// It needs more new readings.
+    /// More new readings are needed to decide.
     TooEarly,
-    /// It has no data, or can't be evaluated.
+    /// The condition has no data, or can't be evaluated.
     Unknown(String),
 }
 
@@ -40,7 +40,7 @@ enum ConditionError {
     Storage(#[from] StorageError),
 }
 
-/// Evaluates a condition. With `since`, only later samples count. It blocks.
+/// Evaluates a condition. If `since` is set, only later samples are used. This call blocks.
 pub(crate) fn check(
     handle: &Handle,
     expression: &str,

@@ -11,7 +11,7 @@ use crate::{Querier, bounds};
 
 /// An expression, the clusters that it reads, and the times for which it was evaluated.
 pub struct Evaluated {
-    /// PromQL.
+    /// The expression, in PromQL.
     pub expr: String,
     /// The labels that its rule sets on each result.
     pub rule_labels: BTreeSet<String>,
@@ -19,9 +19,9 @@ pub struct Evaluated {
     pub is_recorded: bool,
     /// The clusters that the expression reads. A result can be attributed only to their hosts.
     pub clusters: Vec<ClusterSelector>,
-    /// No evaluation has looked at an earlier time.
+    /// The earliest time for which the expression may have been evaluated.
     pub from_ms: i64,
-    /// The time that the last evaluation has looked at.
+    /// The time for which the expression was last evaluated.
     pub to_ms: i64,
     /// The time between two evaluations, at least 1.
     pub step_ms: i64,
@@ -30,7 +30,7 @@ pub struct Evaluated {
 pub(crate) type Results = HashMap<Labels, Samples>;
 
 impl Evaluated {
-    /// The evaluations of a rule whose samples count between these times. `latest_ms` is the time of its newest sample.
+    /// Describes the evaluations of a rule whose results are in effect between these times. `latest_ms` is the time of its newest sample.
     pub(crate) fn of_rule(rule: &StoredRule<'_>, from_ms: i64, to_ms: i64, latest_ms: i64) -> Evaluated {
         let mut rule_labels = BTreeSet::from_iter(rule.series_labels().into_keys());
         let mut lag = rule.interval * 2;

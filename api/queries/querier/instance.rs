@@ -1,4 +1,4 @@
-//! Makes the instance of a series from any text.
+//! Converts any text to a valid instance name for a series.
 
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -6,7 +6,7 @@ use std::hash::Hasher as _;
 
 use fnv::FnvHasher;
 
-/// The longest instance.
+/// An instance name may have at most this many bytes.
 pub const INSTANCE_BYTES_MAX: usize = 200;
 
 /// `name` with escaped control characters, for tables and logs.

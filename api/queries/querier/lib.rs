@@ -1,10 +1,10 @@
 //! Gives PromQL the series of the replicated state that the caller is allowed to see.
 //!
-//! A series with labels has those that came with it. Any other has its counter as the name of the metric, and the labels `jvm` and
-//! `instance`. Both get `node` and `cluster` from where they were measured.
+//! A labelled series has the labels with which it was written. Any other series has its counter's name as the metric name, and the labels
+//! `jvm` and `instance`. Both kinds get `node` and `cluster` from the place where they were measured.
 //!
-//! Everything here blocks, so it belongs on a thread of its own. It locks the state only for short steps, and matches regular
-//! expressions and decodes samples between them, so that no query delays a write.
+//! All calls here block, so they need their own thread. They lock the state only for short steps. Regular expressions are matched and
+//! samples are decoded between these steps, so that no query delays a write.
 
 pub mod attribution;
 mod bounds;
@@ -40,12 +40,12 @@ pub use self::instance::{INSTANCE_BYTES_MAX, instance_name};
 use self::read::Selected;
 use self::select::Selection;
 
-/// How many values or series are looked at while the state is locked. Takes less than a millisecond.
+/// At most this many values or series are examined each time the state is locked. That takes less than a millisecond.
 const AT_ONCE: usize = 2048;
 /// Up to this many series are ordered by node and labels, for people. More stay in the order that is quickest to read.
 const SORTED_MAX: usize = 2000;
 
-/// For how long a sample counts in PromQL, unless two intervals of its counter are longer.
+/// A sample stays valid in PromQL for this long, or for two intervals of its counter if that is longer.
 const LOOKBACK_MS: i64 = 300_000;
 
 /// Where a series was measured, which decides who may see it.
@@ -84,7 +84,7 @@ pub struct Querier {
     cancelled: Arc<AtomicBool>,
     /// The earliest time that was asked for.
     earliest_ms: AtomicI64,
-    /// Whether samples were asked for that are gone, and had no rollups.
+    /// Whether the query asked for raw samples that have expired, and for which there were no rollups.
     lacks_rollups: AtomicBool,
     hidden: Option<Name>,
     /// Whether series are hidden whose `node` or `cluster` is outside of their [`scope`].
@@ -94,7 +94,8 @@ pub struct Querier {
 }
 
 impl Querier {
-    /// Shows the series of those owners that `sees` accepts. It gives up at `deadline`, or once `cancelled` is set.
+    /// Creates a querier that shows the series of the owners that `sees` accepts. Its queries fail at `deadline`, or once `cancelled` is
+    /// set.
     pub fn new(
         handle: Handle,
         deadline: Instant,
@@ -124,14 +125,14 @@ impl Querier {
         Querier { hidden: Some(counter.clone()), ..self }
     }
 
-    /// Hides the series that are not of this cluster.
+    /// Hides the series that do not belong to this cluster.
     #[must_use]
     pub fn within(self, cluster: &Name) -> Querier {
         self.within_any(&[ClusterSelector::Named(cluster.clone())])
     }
 
-    /// Hides the series that are of none of these clusters. Everything that acts on series reads them this way, so it also hides
-    /// those that pose as series of a node or a cluster outside of their [`scope`].
+    /// Hides the series that belong to none of these clusters. It also hides series whose labels name a node or a cluster outside of their
+    /// [`scope`], because all code that acts on series reads them through this function.
     #[must_use]
     pub fn within_any(mut self, clusters: &[ClusterSelector]) -> Querier {
         self.checks_scopes = true;
@@ -161,7 +162,8 @@ impl Querier {
         }
     }
 
-    /// If a selector has asked for samples that are gone: since when they are kept, in ms, and the setting that says so.
+    /// If a selector has asked for samples that have expired, returns the time in ms since which samples are kept, and the name of the
+    /// setting that controls this.
     pub fn missed_before(&self) -> Option<(i64, &'static str)> {
         let (raw, all) = self.handle.read(|state| (state.series().raw_since(), state.series().kept_since()));
         let lacks_rollups = self.lacks_rollups.load(Ordering::Relaxed);

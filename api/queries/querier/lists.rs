@@ -1,5 +1,5 @@
-//! Lists the names and the values of labels. One series that the caller may see is enough for each, so the work follows the
-//! length of the list, and not the number of series.
+//! Lists the names and the values of labels. An entry is listed as soon as one series that the caller may see has it. So the work grows
+//! with the length of the list, and not with the number of series.
 
 use std::collections::BTreeSet;
 use std::ops::{Bound, ControlFlow};
@@ -12,7 +12,7 @@ use rscaler_series::labelled::PLACE;
 use crate::select::{Found, Selection};
 use crate::{AT_ONCE, Querier};
 
-/// Looking for the first series with a value takes about as long as visiting this many.
+/// Looking up the first series that has a value takes about as long as visiting this many series.
 const LOOKUP_COST: usize = 4;
 
 /// The names of labels or, with `label`, its values.

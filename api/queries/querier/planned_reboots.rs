@@ -24,7 +24,7 @@ const TRIGGER: &str = "reboot";
 const RECENT: Duration = Duration::from_secs(20 * 60);
 /// How long after the end of a rebooting script a boot still counts as planned. The script ends before its host has booted.
 const BOOT_TIME_MAX: Duration = Duration::from_secs(300);
-/// The most events, runs, and tasks of a step that are searched.
+/// Limits how many events, runs, and tasks of a step are searched.
 const SEARCHED_MAX: usize = 20_000;
 const HOSTS_AT_ONCE: usize = 256;
 
@@ -85,7 +85,7 @@ fn last_value(state: &State, counter: &Name, host: &Name, metric: &str) -> Optio
     store.latest(id).filter(|(_, value)| value.is_finite())
 }
 
-/// Until when hosts were in maintenance.
+/// The times until which hosts were in maintenance.
 #[derive(Default)]
 struct Maintenance {
     hosts: BTreeMap<Name, Timestamp>,

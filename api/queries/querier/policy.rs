@@ -13,9 +13,9 @@ use crate::Querier;
 use crate::measured::{FreshnessQuery, FreshnessRule};
 use crate::results::locate;
 
-/// How many results are looked up while the state is locked.
+/// At most this many results are looked up each time the state is locked.
 const AT_ONCE: usize = 1024;
-/// The most silent nodes that are named for a rule. One is enough to keep the cluster from shrinking.
+/// At most this many silent nodes are reported for a rule. One is enough to keep the cluster from shrinking.
 const SILENT_MAX: usize = 100;
 const REASON_CHARS_MAX: usize = 300;
 
@@ -152,7 +152,8 @@ fn measure(
     Ok(values)
 }
 
-/// The node of a result, or `Some(None)` for the whole cluster. `None` if its node has left.
+/// Returns the node that a result is about, or `Some(None)` if it is about the whole cluster. Returns `None` if its node has left the
+/// cluster.
 fn subject(state: &State, cluster: &Name, labels: &Labels) -> Option<Option<Name>> {
     let (node, _) = locate(state, labels, |candidate| candidate == cluster);
     (node.is_some() || labels.get("node").is_empty()).then_some(node)

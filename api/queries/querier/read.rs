@@ -12,18 +12,18 @@ use rscaler_state::State;
 
 use crate::rollups;
 
-/// How many series are planned while the state is locked.
+/// The reads of at most this many series are planned each time the state is locked.
 const PLANNED_AT_ONCE: usize = 256;
-/// How often a series is planned again if its blocks were merged before it could read them.
+/// Limits how often the read of a series is planned again, if its blocks were merged before they could be read.
 const PLANS_MAX: usize = 5;
 
 /// A stored series.
 #[derive(Clone, Copy)]
 pub(crate) struct Part {
     pub(crate) id: SeriesId,
-    /// When it has ended, if no stale marker says so.
+    /// The time at which the series ended, if it has ended without a stale marker.
     pub(crate) ended_ms: Option<i64>,
-    /// For how much longer than usual its latest sample counts.
+    /// How much longer than the usual lookback the latest sample of the series stays valid.
     pub(crate) longer_ms: i64,
 }
 
@@ -31,14 +31,14 @@ pub(crate) struct Selected<'a> {
     handle: &'a Handle,
     from_ms: i64,
     to_ms: i64,
-    /// The widest rollups that are as good as samples.
+    /// Rollups of up to this width may be returned in place of raw samples.
     rollup_ms: i64,
     labels: Vec<Labels>,
     /// For each entry of `labels`, the first stored series with those labels.
     parts: Vec<Part>,
     /// The other stored series with the same labels, by index. They come from a new node with an old name, or from another counter.
     more_parts: HashMap<usize, Vec<Part>, RandomState>,
-    /// The plans of the next indexes.
+    /// The read plans for the next series, each with the index of its series.
     planned: VecDeque<(usize, RawPlan)>,
     scratch: Vec<u8>,
 }

@@ -1,4 +1,4 @@
-//! What the result of an expression is about, and in which series a query counter stores it.
+//! Finds the node and the cluster that a result of an expression is about, and the series in which a query counter stores it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,14 +10,14 @@ use rscaler_state::State;
 use crate::instance_name;
 use crate::scope::cluster_named;
 
-/// How many nodes with the same hostname are looked at.
+/// At most this many nodes with the same hostname are examined.
 const NODES_PER_HOSTNAME_MAX: usize = 16;
 
 /// A series of the counter: its place, its JVM and its instance.
 pub type Key = (Arc<str>, Option<Arc<str>>, Option<Arc<str>>);
 
-/// Where a result is stored: at its node, if that is in the cluster, or else at the cluster. `None` if it is of a node that has
-/// left, or if the evaluation for another cluster sees and stores it.
+/// Returns where a result is stored: at its node if that is in the cluster, and otherwise at the cluster. Returns `None` if its node has
+/// left, or if the evaluation for another cluster also sees the result and stores it.
 pub fn place(state: &State, counter: &Counter, cluster: &Name, labels: &Labels) -> Option<Arc<str>> {
     let named = nodes_named(state, labels);
     let mut own = named.iter().filter(|name| cluster_of(state, name) == Some(cluster));
@@ -41,8 +41,8 @@ fn has_left(state: &State, node: &Name, cluster: &Name) -> bool {
         && state.former_nodes_named(node).any(|former| former.cluster == *cluster)
 }
 
-/// The node and the cluster that a result is about, among the clusters that a rule `covers`. It believes the labels, so a rule that
-/// reads several clusters needs [`crate::attribution`].
+/// Returns the node and the cluster that a result is about, among the clusters that a rule `covers`. This function trusts the labels, so a
+/// rule that reads several clusters needs [`crate::attribution`].
 pub(crate) fn locate(
     state: &State,
     labels: &Labels,

@@ -64,7 +64,7 @@ fn convert(stored: &rscaler_series::Rollup, edges: Option<Edges>, width_ms: i64)
     Rollup { first_ms, last_ms, first, last, min, max, sum, count, increase, has_ended, is_estimated: false }
 }
 
-/// Appends a rollup, and shifts estimated times to avoid an overlap. They overlap if a period has several rollups.
+/// Appends a rollup, and shifts estimated times to avoid an overlap. Such times overlap if one period has several rollups.
 #[inline]
 fn append(rollups: &mut Vec<Rollup>, mut next: Rollup) {
     if next.is_estimated
@@ -90,8 +90,8 @@ fn end_before(rollups: &mut [Rollup], mut time: i64) {
     }
 }
 
-/// Orders the rollups of several series with equal labels. The `samples` that are older than the newest become rollups, too. Of
-/// those that overlap, the first counts.
+/// Sorts the rollups of several series with equal labels. The `samples` that are older than the newest rollup become rollups, too. If
+/// rollups overlap, the first is used.
 pub(crate) fn interleave(mut rollups: Vec<Rollup>, samples: &mut Vec<(i64, f64)>) -> Vec<Rollup> {
     let Some(newest) = rollups.iter().map(|rollup| rollup.last_ms).max() else { return rollups };
     let older: Vec<_> = samples.drain(..samples.partition_point(|(time, _)| *time <= newest)).collect();

@@ -1,7 +1,8 @@
-//! The clusters that a series may speak for. They follow from who can write it, and never from its labels.
+//! Finds the scope of a series: the clusters whose hosts it may describe. The scope depends on who can write the series, and never on its
+//! labels.
 //!
-//! A series of a node or a cluster speaks for that cluster, and gets the labels `node` and `cluster` from there. Any other series
-//! speaks for the `clusters` of its counter or trigger, because only an admin of all of them can write that object.
+//! The scope of a series of a node or a cluster is that cluster, and the series gets its labels `node` and `cluster` from there. The scope
+//! of any other series is the `clusters` of its counter or trigger, because only an admin of all of them can write that object.
 
 use rscaler_labels::Labels;
 use rscaler_model::{ClusterSelector, CounterSource, Kind, Name, Object, Spec, trigger_of_counter};

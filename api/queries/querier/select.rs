@@ -24,7 +24,7 @@ use crate::{AT_ONCE, LOOKBACK_MS, Owner, Querier, scope};
 /// A series that matches.
 pub(crate) struct Found<'a> {
     pub(crate) id: SeriesId,
-    /// When it has ended, if no stale marker says so.
+    /// The time at which the series ended, if it has ended without a stale marker.
     ended_ms: Option<i64>,
     longer_ms: i64,
     key: KeyRef<'a>,
@@ -63,15 +63,15 @@ struct Place {
     node: Option<Name>,
     cluster: Option<Name>,
     left_ms: Option<i64>,
-    /// How long the last sample of a series counts, if the counter can't mark its end.
+    /// How long the last sample of a series stays valid, if the counter can't write a stale marker.
     last_counts_ms: Option<i64>,
-    /// See [`Part::longer_ms`].
+    /// How much longer than the usual lookback a sample stays valid; see [`Part::longer_ms`].
     longer_ms: i64,
     /// Whether the labels of the target match, once that is known.
     is_match: OnceCell<bool>,
 }
 
-/// How long the last sample of a deleted counter counts. Another counter may go on with the same labels.
+/// The last sample of a deleted counter stays valid only for this long, because another counter may continue with the same labels.
 const DELETED_COUNTS_MS: i64 = 1000;
 
 impl Place {
@@ -88,7 +88,7 @@ struct Candidate {
     place: Rc<Place>,
 }
 
-/// The addresses of the counter, the place and the target of a key. The series of a target share these texts.
+/// The memory addresses of the counter, the place and the target of a key. The series of a target share these strings.
 type TargetAddresses = [*const u8; 3];
 
 fn target_addresses(key: &SeriesKey) -> TargetAddresses {
@@ -116,13 +116,13 @@ pub(crate) struct Selection<'a> {
     of_sets: Vec<&'a Matcher>,
     pub(crate) from_ms: i64,
     pub(crate) to_ms: i64,
-    /// Whether the series of slow counters are looked for further back.
+    /// Whether the search is for the latest samples. It then looks further back for the series of counters with long intervals.
     is_of_latest: bool,
     hidden: Option<&'a BTreeSet<SeriesId>>,
     places: HashMap<TargetAddresses, (Arc<SeriesKey>, Option<Rc<Place>>), RandomState>,
-    /// Equal exporters share their label sets, so a pattern is tried on each only once.
+    /// Caches whether each label set matches. Equal exporters share their label sets, so a pattern is tried on each only once.
     verdicts: HashMap<*const u8, (Arc<str>, bool), RandomState>,
-    /// By counter.
+    /// Caches the scope of each counter.
     scopes: HashMap<Arc<str>, Vec<ClusterSelector>, RandomState>,
 }
 
@@ -151,12 +151,12 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// The same search for a selector of the latest samples.
+    /// Makes this a search for a selector of the latest samples.
     pub(crate) fn of_latest(self) -> Self {
         Selection { is_of_latest: true, ..self }
     }
 
-    /// The same search without these series.
+    /// Excludes these series from the search.
     pub(crate) fn without(self, hidden: &'a BTreeSet<SeriesId>) -> Self {
         Selection { hidden: Some(hidden), ..self }
     }
@@ -222,7 +222,8 @@ impl<'a> Selection<'a> {
                 place?
             }
         };
-        // For a moment, the series of a node that has left are still found under its name, which may be somebody else's by now.
+        // Skip the series of a node that has just left. For a moment they are still found under its name, which may now belong to another
+        // node.
         let is_leaving = || place.left_ms.is_none() && store.has_leaving() && store.is_former(id);
         let is_wanted = store.may_have_samples(id, self.from_ms.saturating_sub(place.longer_ms), self.to_ms)
             && !is_leaving()
@@ -260,14 +261,15 @@ impl<'a> Selection<'a> {
         self.matchers.iter().filter(|matcher| matcher.name() == label).find_map(Matcher::exact)
     }
 
-    /// Whether the series without labels of this counter are left out. It may have got labels since.
+    /// Returns whether this counter's series without labels are hidden. They are if the querier hides the counter, or if the counter now
+    /// writes labelled series.
     fn hides_plain(&self, state: &State, counter: &str) -> bool {
         let Ok(counter) = Name::new(counter) else { return true };
         self.querier.hidden.as_ref() == Some(&counter)
             || state.counter(&counter).is_some_and(|counter| counter.is_labelled())
     }
 
-    /// `None` if the place is hidden, is of another cluster, or has no owner any more.
+    /// Looks up the place of a series. Returns `None` if the place is hidden, belongs to another cluster, or no longer has an owner.
     fn place(&self, state: &State, key: &SeriesKey) -> Option<Place> {
         let counter = &*key.counter;
         let stored = key.parts().owner();
@@ -299,7 +301,7 @@ impl<'a> Selection<'a> {
                 .is_some_and(|trigger| trigger.enabled && trigger.expression().is_some());
             (!is_evaluated).then_some(DELETED_COUNTS_MS)
         } else if let Some(definition) = definition {
-            // The next result may take an interval to be due, and its timeout to come.
+            // The next result is due after one interval, and may then take until the timeout to arrive.
             may_lack_stale_marker(state, definition, owner, host)
                 .then(|| (definition.interval + definition.timeout).as_millis() as i64)
         } else {

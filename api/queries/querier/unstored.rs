@@ -1,5 +1,5 @@
-//! Metrics that are made from the state, to be joined with other series. They are not stored: at all times they show what is so
-//! now. No pattern finds them, so that they are in no list of stored metrics.
+//! Metrics that are generated from the state, to be joined with other series. They are not stored, so they show the current state for any
+//! time that a query asks for. Only their exact names select them, so that they appear in no list of stored metrics.
 
 use rscaler_labels::{Labels, Matcher, NAME};
 use rscaler_model::{Counter, CounterSource, Kind, Name, Node};
@@ -7,17 +7,17 @@ use rscaler_promql::{Rollup, Samples, SeriesSet, StorageError};
 
 use crate::{Owner, Querier, planned_reboots};
 
-/// Has the labels of each node.
+/// This metric has the labels of each node.
 const NODE_LABELS: &str = "rscaler_node_labels";
-/// Has the reason for each counter whose last reading on a node has failed.
+/// This metric has the reason of the failure for each counter whose last reading on a node has failed.
 const CHECK_FAILURE: &str = "rscaler_check_failure";
-/// Has the `type` of each counter, whose name is the `job`.
+/// This metric has the `type` of each counter. The label `job` is the counter's name.
 const COUNTER_INFO: &str = "rscaler_counter_info";
-/// Has the source and the pattern of each `log` of a counter. Whoever sends samples can't make it up.
+/// This metric has the source and the pattern of each `log` of a counter. A sender of samples can't forge it.
 const LOG_INFO: &str = "rscaler_log_info";
 const FAILURES_MAX: usize = 20_000;
 const SPACING_MS: i64 = 60_000;
-/// The most samples that are generated for a series. One rollup stands for all earlier ones.
+/// At most this many samples are generated for a series. One rollup replaces all earlier samples.
 const SAMPLES_MAX: i64 = 1440;
 
 impl Querier {
@@ -149,7 +149,7 @@ impl SeriesSet for Constant {
         out.times = (0..count.min(SAMPLES_MAX)).rev().map(|steps| self.time_before_end(steps)).collect();
         out.values = vec![1.0; out.times.len()];
         out.rollups.clear();
-        // Fifteen years are enough, and keep products of times and counts within their type.
+        // Limit the rollup to about fifteen years. That is enough, and prevents an overflow when times are multiplied by counts.
         if let Ok(older @ 1..) = u32::try_from((count - SAMPLES_MAX).min(1 << 23)) {
             let first = Rollup::of_sample(self.time_before_end(SAMPLES_MAX + i64::from(older) - 1), 1.0);
             out.rollups.push(Rollup {

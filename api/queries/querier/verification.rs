@@ -1,4 +1,4 @@
-//! Decides whether a `verify` step passes on one host. The caller has the clock, and enforces the timeout.
+//! Decides whether a `verify` step passes on one host. The caller supplies the time, and enforces the timeout.
 
 use std::time::Duration;
 
@@ -15,11 +15,11 @@ pub const NO_READING: &str = "the host has had no new reading";
 /// The progress of a verification.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Status {
-    /// The time of `for` has not begun, for this reason.
+    /// The period of `for` has not begun yet, for this reason.
     Waiting(String),
     /// The condition has held for this long, which is not enough.
     Holding(Duration),
-    /// The condition has held long enough, but `requests` does not, for this reason.
+    /// The condition has held long enough, but the expression `requests` does not hold, for this reason.
     LacksRequests(String),
     /// The step succeeds.
     Passed,
@@ -34,7 +34,7 @@ pub struct Verification {
     host: Name,
     /// Since when the host may have had requests. A strict step sees no earlier sample.
     exposed_since: Timestamp,
-    /// Since when all its balancers have sent it requests. Only later readings can pass.
+    /// The time since which all balancers of the host have sent it requests. Only later readings can pass the step.
     serving_since: Timestamp,
     /// The first and the last of the readings for which the condition has held without a break.
     streak: Option<(Timestamp, Timestamp)>,

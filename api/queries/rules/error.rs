@@ -37,9 +37,9 @@ pub enum EvaluationError {
     /// There are more results than the rule or its caller allows.
     #[error("it has {count} results, and may have {max}: aggregate them")]
     TooManyResults {
-        /// How many there are.
+        /// The number of results.
         count: usize,
-        /// The lower one of the two limits.
+        /// The lower of the rule's limit and the caller's limit.
         max: usize,
     },
     /// Several results have these labels.

@@ -1,10 +1,10 @@
-//! The label `job` in expressions. Rules name the jobs of the installation that they were written for.
+//! Finds and replaces the label `job` in expressions, because rules name the jobs of the installation that they were written for.
 
 use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
 
-/// A matcher of `job` with a plain name. The groups are what comes before the name, the name, and the closing quote.
+/// Matches a matcher of `job` with a plain name. The groups capture the text before the name, the name, and the closing quote.
 static MATCHER: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r#"([{,]\s*job\s*(?:=~?|!=|!~)\s*["'`])([^"'`\\]*)(["'`])"#).ok());
 

@@ -1,6 +1,7 @@
 //! Evaluates alerting and recording rules as Prometheus does: an expression, and the templates of labels and annotations.
 //!
-//! Nothing here has a state. The peers and `rscaler trigger test` decide from the results what is pending or fires.
+//! This crate keeps no state between evaluations. The peers and `rscaler trigger test` decide from the results which alerts are pending or
+//! firing.
 
 mod error;
 mod jobs;
@@ -16,16 +17,16 @@ pub use jobs::{job_names, map_job, named_jobs};
 pub use rule::{Definition, Results, Rule, Series};
 pub use template::{SyntaxError, Template};
 
-/// What a rule is evaluated with.
+/// The inputs for the evaluation of a rule.
 pub struct Context<'a> {
-    /// The series that it sees.
+    /// The series that the rule can read.
     pub storage: &'a dyn Storage,
-    /// The limits of its queries. The deadline holds for templates, too.
+    /// The limits of the rule's queries. The deadline also applies to templates.
     pub options: &'a Options,
     /// The time of the evaluation, in ms since the Unix epoch.
     pub at_ms: i64,
-    /// `$externalLabels`
+    /// The value of `$externalLabels` in templates.
     pub external_labels: &'a BTreeMap<String, String>,
-    /// `$externalURL`
+    /// The value of `$externalURL` in templates.
     pub external_url: &'a str,
 }

@@ -8,7 +8,7 @@ use rscaler_promql::{Inputs, Options, Query, SeriesSet, Storage, StorageError, V
 
 use crate::{Context, DefinitionError, EvaluationError, Template};
 
-/// The most bytes of one annotation. The rest is cut.
+/// An annotation is truncated to this many bytes.
 const ANNOTATION_BYTES_MAX: usize = 4096;
 
 /// An alerting or a recording rule, as it is written.
@@ -16,17 +16,17 @@ const ANNOTATION_BYTES_MAX: usize = 4096;
 pub struct Definition {
     /// The name of its alerts, or of the metric that it records.
     pub name: String,
-    /// False for a recording rule.
+    /// True for an alerting rule, and false for a recording rule.
     pub is_alert: bool,
-    /// PromQL.
+    /// The expression, in PromQL.
     pub expr: String,
-    /// Set on each result. In an alerting rule they are templates.
+    /// These labels are set on each result. In an alerting rule, their values are templates.
     pub labels: BTreeMap<String, String>,
-    /// Templates.
+    /// The templates of the annotations, keyed by name.
     pub annotations: BTreeMap<String, String>,
-    /// How far in the past it is evaluated.
+    /// The rule is evaluated for a time that is this far in the past.
     pub offset_ms: i64,
-    /// The most results that it may have. With more, the evaluation fails.
+    /// If the rule has more results than this, the evaluation fails.
     pub limit: Option<usize>,
 }
 
@@ -56,7 +56,7 @@ pub struct Series {
 /// What an evaluation has found.
 #[derive(Debug)]
 pub struct Results {
-    /// No two have the same labels.
+    /// No two of these series have the same labels.
     pub series: Vec<Series>,
     /// The first selector whose metric and job have no series at all. It is set only if there are no results and no other selector has
     /// series.
@@ -90,7 +90,7 @@ impl Rule {
         inputs
     }
 
-    /// See [`Query::joins_nothing`].
+    /// Returns whether the rule's expression compares a join that pairs no series; see [`Query::joins_nothing`].
     pub fn joins_nothing(&self, storage: &dyn Storage, at_ms: i64, options: &Options) -> bool {
         self.query.joins_nothing(storage, at_ms - self.definition.offset_ms, options).unwrap_or(false)
     }
@@ -148,13 +148,13 @@ impl Rule {
         Series { labels, identity, value, own_labels }
     }
 
-    /// Whether a label with a template belongs to the identity of an alert. A new label that follows the value does not, because each
-    /// new value would then be a new alert, with a new repair.
+    /// Returns whether a label with a template belongs to the identity of an alert. A label that the rule adds does not belong to it if
+    /// its template uses the value, because each new value would then be a new alert, with a new repair.
     fn is_steady(&self, name: &str, own_labels: &Labels) -> bool {
         !own_labels.get(name).is_empty() || !follows_value(&self.definition.labels[name])
     }
 
-    /// Fills in the annotations for a result. As in Prometheus, one that fails says so in its text.
+    /// Fills in the annotations for a result. As in Prometheus, if a template fails, the annotation's text is the error.
     pub fn annotations(&self, context: &Context<'_>, series: &Series) -> BTreeMap<String, String> {
         let mut annotations = BTreeMap::new();
         for (name, template) in &self.annotations {
@@ -183,12 +183,12 @@ fn parse_templates<'a>(
     Ok(templates)
 }
 
-/// Whether the template of a label has the value of its alert.
+/// Returns whether the template of a label uses the value of its alert.
 fn follows_value(template: &str) -> bool {
     template.contains("$value") || template.contains(".Value")
 }
 
-/// Notes whether the selectors of a query find anything.
+/// Wraps a store, and records whether the selectors of a query find any series.
 struct Observed<'a> {
     storage: &'a dyn Storage,
     has_matched: Cell<bool>,

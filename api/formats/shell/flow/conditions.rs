@@ -12,7 +12,7 @@ const NEED_VALUE: [&str; 14] =
     ["-n", "-b", "-c", "-d", "-e", "-f", "-h", "-p", "-r", "-s", "-w", "-x", "-L", "-S"];
 
 impl Flow {
-    /// Follows the arguments of `test`, as they are written.
+    /// Analyses the arguments of `test`. They are passed as written in the script, before expansion.
     pub(super) fn test(&mut self, arguments: &[&str], known: Known) -> Outcome {
         if arguments.len() > 3
             && !arguments.iter().any(|argument| matches!(*argument, "\\(" | "'('" | "\"(\""))
@@ -88,7 +88,7 @@ impl Flow {
         }
     }
 
-    /// A test that proves nothing.
+    /// Analyses the operands of a test that proves nothing about their variables.
     pub(super) fn operands(&mut self, words: &[&str], mut known: Known) -> Outcome {
         for word in words {
             self.word(word, &mut known);
@@ -96,7 +96,7 @@ impl Flow {
         Outcome::any(known)
     }
 
-    /// A test that succeeds only if the word is not empty.
+    /// Analyses a test that succeeds only if the word is not empty.
     pub(super) fn has_value(&mut self, word: &str, mut known: Known) -> Outcome {
         let Some(probe) = Probe::of(word) else { return self.operands(&[word], known) };
         if probe.is_plain {
@@ -117,7 +117,7 @@ impl Flow {
             if words::is_empty(other) {
                 return self.has_value(word, known).negated();
             }
-            // The portable form `[ "x$name" = x ]`.
+            // Recognizes `[ "x$name" = x ]`, which is the portable test for an empty value.
             if let prefix @ ("x" | "X") = other.trim_matches(['"', '\''])
                 && word.trim_start_matches('"').starts_with(prefix)
             {
@@ -167,9 +167,9 @@ impl Flow {
 /// A word that is empty if its variable is not set: `$name`, `${name:-}` or `${name+x}`.
 struct Probe {
     name: String,
-    /// What holds if the word is not empty.
+    /// The fact that holds for the variable if the word is not empty.
     fact: Fact,
-    /// Whether it is just `$name`, at which `set -u` stops.
+    /// Whether the word is just `$name`. With `set -u`, the shell then exits if the variable is not set.
     is_plain: bool,
 }
 

@@ -1,4 +1,5 @@
-//! Follows the body of a function at each call, so that `die` ends a path, and a test before the call counts.
+//! Analyses the body of a function at each call. So a call of a function such as `die` ends a code path, and a test before the call also
+//! applies inside the function.
 
 use std::collections::BTreeMap;
 
@@ -17,13 +18,13 @@ pub(super) struct Functions {
 
 struct Function {
     body: FunctionBody,
-    /// What was certain at the definition. `None` after the first call.
+    /// The facts that held where the function was defined. It is `None` once the function has been called.
     uncalled: Option<Known>,
 }
 
 struct Call {
     returned: Outcome,
-    /// For each local variable, what is certain about the one that it hides.
+    /// For each local variable, the fact about the outer variable that it shadows.
     hidden: BTreeMap<String, Fact>,
 }
 

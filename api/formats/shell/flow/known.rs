@@ -1,4 +1,4 @@
-//! What is certain at one place of a script, on all paths that lead there.
+//! Holds the facts about variables that are true at one place of a script, on all paths that lead there.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 pub(super) enum Fact {
     #[default]
     Unknown,
-    /// It may still be empty.
+    /// The variable is set, but may be empty.
     Set,
     NotEmpty,
     /// The script has chosen the value itself.
@@ -42,7 +42,7 @@ impl Known {
         self.facts.insert(name.to_string(), fact);
     }
 
-    /// Keeps only what also holds on another path to this place.
+    /// Keeps only the facts that also hold in `other`, which is another path to the same place.
     pub(super) fn merge(&mut self, other: Known) {
         if self.is_unreachable {
             *self = other;
@@ -57,7 +57,7 @@ impl Known {
     }
 }
 
-/// What is certain after a command, by its exit status.
+/// The facts that hold after a command, separately for its success and its failure.
 pub(super) struct Outcome {
     pub(super) success: Known,
     pub(super) failure: Known,
@@ -80,7 +80,7 @@ impl Outcome {
         Outcome { success: self.failure, failure: self.success }
     }
 
-    /// What is certain whatever the status was.
+    /// Returns the facts that hold both after success and after failure.
     pub(super) fn either(mut self) -> Known {
         self.success.merge(self.failure);
         self.success

@@ -1,6 +1,7 @@
-//! Follows the branches of a parsed script, and notes for each read of a variable what is certain about it there.
+//! Follows the branches of a parsed script, and records for each read of a variable which facts hold for it there.
 //!
-//! This file has lists and compound commands. Loops are followed once, because later rounds know no less than the first.
+//! This file handles lists and compound commands. The body of a loop is analysed once, because every fact of the first iteration also
+//! holds in later ones.
 
 mod conditions;
 mod functions;
@@ -25,7 +26,7 @@ use crate::{Usage, Use};
 /// How deep command substitutions and the scripts of other shells are followed.
 const DEPTH_MAX: usize = 16;
 
-/// By the name of the variable.
+/// Maps the name of each variable to the way in which the script uses it.
 pub(crate) type Usages = BTreeMap<String, Usage>;
 
 /// Returns how the script uses each variable, or `None` if a part of it cannot be parsed.
@@ -74,7 +75,7 @@ impl Flow {
         self.usages.entry(name.to_string()).or_default()
     }
 
-    /// Notes a read, which has the effect `if_missing` unless the variable is known to have a value.
+    /// Records a read of a variable. Its effect is `if_missing`, unless the variable is known to have a value.
     fn read(&mut self, name: &str, if_missing: Use, known: &Known) {
         let fact = known.fact(name);
         if fact == Fact::Assigned {
@@ -88,7 +89,7 @@ impl Flow {
         usage.if_empty = usage.if_empty.max(if may_be_empty { Use::Guarded } else { if_missing });
     }
 
-    /// Follows a script in its own shell, whose assignments don't come back.
+    /// Analyses a script that runs in its own shell. Its assignments do not affect the calling script.
     fn script(&mut self, text: &str, known: &Known) {
         let program = if self.depth < DEPTH_MAX && !self.is_incomplete { parse(text) } else { None };
         let Some(program) = program else {
@@ -235,7 +236,7 @@ impl Flow {
         let mut patterns = clause.cases.iter().flat_map(|case| &case.patterns);
         let has_empty_case = patterns.any(|pattern| words::is_empty(&pattern.value));
         let subject = &clause.value.value;
-        // Success stands for the paths on which the subject has a value.
+        // Here `success` holds the paths on which the subject of the `case` has a value, and `failure` the others.
         let mut unmatched =
             if has_empty_case { self.has_value(subject, known) } else { self.operands(&[subject], known) };
         let mut outcome = Outcome::unreachable();

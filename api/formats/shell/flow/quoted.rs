@@ -11,7 +11,7 @@ use super::known::{Fact, Known};
 use super::{Flow, words};
 use crate::{SHELLS, Use, seems_to_have_default};
 
-/// Commands that run no text and no file with the script's environment. Services and containers get their own.
+/// These commands run no text and no file with the script's environment. Services and containers get their own environment.
 const PASSIVE: &str = ": true false break continue exit return set shift unset cd pushd popd pwd umask wait read mapfile readarray \
     getopts let test type which echo printf cat tee grep egrep fgrep jq head tail cut tr sort uniq wc diff cmp base64 sha256sum md5sum \
     cp mv rm ln ls install mkdir rmdir mktemp touch chmod chown chgrp stat readlink realpath basename dirname du df sync gzip \
@@ -24,9 +24,9 @@ const SYSTEM_FOLDERS: [&str; 5] = ["/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/",
 
 #[derive(Default)]
 pub(super) struct QuotedTexts {
-    /// The texts that still have a `$` after their expansion, with what was certain at their place.
+    /// The texts that still contain a `$` after their expansion, each with the facts that held where it appears.
     texts: Vec<(String, Known)>,
-    /// Whether some command of the script may run one.
+    /// Whether some command of the script may run one of `texts` as code.
     may_run: bool,
 }
 
@@ -94,7 +94,7 @@ impl Flow {
         self.quoted.add(text, known);
     }
 
-    /// Follows the words of a command that is no function, and the script among them.
+    /// Analyses the words of a command that is not a shell function. If one of its arguments is a script, that is analysed too.
     pub(super) fn program(&mut self, command: &[&str], environment: &Known, known: &mut Known) {
         let mut texts = Vec::from_iter(command.iter().map(|word| self.word(word, known)));
         let at = program_position(command);
@@ -104,7 +104,7 @@ impl Flow {
             self.script(&texts.remove(at + 1 + position), environment);
             self.quoted.may_run |= !words::is_literal(arguments[position]);
         } else if program == "envsubst" && arguments.first().is_some_and(|list| words::is_literal(list)) {
-            // It replaces only the variables in this list.
+            // `envsubst` replaces only the variables that its argument lists.
             self.document(&texts.remove(at + 1), &mut environment.clone());
         } else {
             self.quoted.may_run |= !is_passive(program, arguments);

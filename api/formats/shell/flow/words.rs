@@ -9,14 +9,14 @@ use super::conditions::fact_of;
 use super::known::{Fact, Known};
 use crate::Use;
 
-/// Stands for the result of an expansion. It is valid both as a word and in arithmetic.
+/// This placeholder replaces the result of an expansion. It is valid both as a word and in arithmetic.
 const EXPANDED: &str = "2";
 
 pub(super) fn is_empty(word: &str) -> bool {
     matches!(word, "" | "''" | "\"\"")
 }
 
-/// Whether a word has a value, and as a pattern matches no empty text.
+/// Returns whether a word is never empty and, if it is used as a pattern, can't match an empty text.
 pub(super) fn is_never_empty(word: &str) -> bool {
     word.trim_start_matches(['"', '\''])
         .starts_with(|first: char| first.is_alphanumeric() || "/.-_".contains(first))
@@ -31,7 +31,7 @@ fn is_plain_text(piece: &WordPiece) -> bool {
     matches!(piece, WordPiece::Text(_) | WordPiece::SingleQuotedText(_) | WordPiece::EscapeSequence(_))
 }
 
-/// The pieces of a word, with those in double quotes among the others.
+/// Splits a word into its pieces. Pieces inside double quotes are returned in the same flat list as the others.
 pub(super) fn unquoted_pieces(word: &str) -> Option<Vec<WordPiece>> {
     let mut pieces = Vec::new();
     for outer in word::parse(word, &ParserOptions::default()).ok()? {
@@ -49,7 +49,7 @@ impl Flow {
         self.parsed(word::parse(word, &ParserOptions::default()), known)
     }
 
-    /// Like [`Flow::word`], for a text in which quotes protect nothing.
+    /// Like [`Flow::word`], but for a text in which quotes do not prevent expansion, such as a here-document.
     pub(super) fn document(&mut self, text: &str, known: &mut Known) -> String {
         self.parsed(word::parse_heredoc(text, &ParserOptions::default()), known)
     }

@@ -11,14 +11,14 @@ use rscaler_types::{Dashboard, DashboardVariable};
 use super::{Store, jobs};
 use crate::variables::{BUILT_IN, QUERY_BYTES_MAX, REFERENCE, referenced};
 
-/// How many metrics decide which value of a variable fits the dashboard.
+/// At most this many metrics are used to decide which value of a variable fits the dashboard.
 const VOTERS_MAX: usize = 100;
-/// The signs that mean something in a regular expression.
+/// The characters that have a special meaning in a regular expression.
 const ESCAPED: &str = r".+*?()|[]{}^$";
 
 #[derive(Default)]
 struct Choice {
-    /// What stands for the variable in a query. `None` if its values can't be looked up.
+    /// The text that replaces the variable in a query. It is `None` if the variable's values can't be looked up.
     text: Option<String>,
     is_empty: bool,
     better_default: Option<String>,
@@ -27,9 +27,9 @@ struct Choice {
 /// The series whose label values are the options of a variable.
 #[derive(Clone, Copy, PartialEq)]
 enum Among {
-    /// Those that the page offers, which include series that have ended.
+    /// The series that the page uses, which include series that have ended.
     Recent,
-    /// Those that have not ended, if there are any.
+    /// The series that have not ended, if there are any.
     Present,
 }
 
@@ -43,7 +43,7 @@ impl Choices {
         while !open.is_empty() {
             let next = open.iter().position(|variable| !depends_on_any(variable, &open)).unwrap_or(0);
             let variable = open.remove(next);
-            // Grafana lets a variable name itself. It has no value yet, so it stands for any.
+            // Grafana lets a variable refer to itself. It has no value yet, so the reference matches any value.
             choices
                 .0
                 .insert(variable.name.clone(), Choice { text: Some(".*".to_string()), ..Choice::default() });
@@ -57,7 +57,7 @@ impl Choices {
         self.0.get(name)?.better_default.clone()
     }
 
-    /// The variables of a query that have nothing to choose from.
+    /// Returns the variables in a query that have no options.
     pub(super) fn empty_in(&self, expr: &str) -> Vec<String> {
         names_in(expr)
             .into_iter()
@@ -104,8 +104,8 @@ impl Choices {
         Some(Choice { text: Some(written(variable, &chosen)), is_empty, better_default })
     }
 
-    /// `label_values(job)` offers the jobs of all exporters. This finds the present value that has most metrics of the dashboard, if
-    /// the first value that the page offers has less than half as many.
+    /// Finds a better default for a variable such as `label_values(job)`, which offers the jobs of all exporters. Returns the value in
+    /// `present` that has the most metrics of the dashboard, if the first value that the page offers has less than half as many.
     fn better_than_first(
         &self,
         variable: &DashboardVariable,
@@ -184,7 +184,7 @@ fn line(labels: &Labels, value: f64, at: i64) -> String {
     format!("{}{{{}}} {value} {at}", labels.name(), Vec::from_iter(pairs).join(","))
 }
 
-/// The values as they stand between the quotes of a matcher.
+/// Formats the values for use between the quotes of a matcher.
 fn written(variable: &DashboardVariable, values: &[String]) -> String {
     let is_pattern = variable.multi || variable.all;
     let joined = Vec::from_iter(values.iter().map(|value| escaped(value, is_pattern))).join("|");

@@ -11,7 +11,7 @@ use crate::groupings::HOST_LABELS;
 use crate::notes::Notes;
 use crate::queries;
 
-/// The arguments of `label_replace`, other strings, variables, and words.
+/// Matches the tokens of a query: the arguments of `label_replace`, other strings, variables, and words.
 const TOKEN: &str = r#",\s*["']\w+["']|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|(?:\$\{?|\[\[)?[\w:]+"#;
 
 pub(crate) fn read_exported_labels(dashboard: &mut Dashboard, store: &dyn Store, notes: &mut Notes) {
@@ -44,7 +44,7 @@ struct Renaming {
     /// The metrics that have the exported label.
     metrics: BTreeSet<String>,
     token: Regex,
-    /// The label in a legend, or in a pattern for the results of a query.
+    /// Matches the label in a legend, or in a pattern for the results of a query.
     in_text: Regex,
 }
 

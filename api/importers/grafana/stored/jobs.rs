@@ -13,9 +13,9 @@ use super::Store;
 use crate::queries;
 use crate::variables::{QUERY_BYTES_MAX, REFERENCE, referenced};
 
-/// Stands for a variable, so that a query can be parsed. A number is also a duration, and fits into names and patterns.
+/// Replaces each variable, so that a query can be parsed. A number is valid as a duration, and also within names and patterns.
 const PLACEHOLDER: &str = "4093";
-/// The most metrics that are looked up.
+/// At most this many metrics are looked up in the store.
 const METRICS_MAX: usize = 2000;
 
 /// Lets the dashboard read the job `to` wherever it asks for the job `from`.
@@ -31,7 +31,7 @@ pub(crate) fn replace(dashboard: &mut Dashboard, from: &str, to: &str) {
     }
 }
 
-/// A constant, a text box or a list, such as `$job`, whose values are jobs of the author.
+/// Returns whether the variable is a constant, a text box or a list, such as `$job`, whose values are job names of the dashboard's author.
 fn is_fixed_job(variable: &DashboardVariable) -> bool {
     variable.name.to_ascii_lowercase().contains("job")
         && variable.label.is_empty()

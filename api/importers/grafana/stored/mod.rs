@@ -15,13 +15,13 @@ pub(crate) use self::exported::read_exported_labels;
 
 /// The stored series that the person who imports may read.
 pub trait Store {
-    /// The values of a label among the recent series that match. `None` if there are too many, or the time is up.
+    /// Returns the values of a label among the recent series that match, or `None` if there are too many or the time is up.
     fn label_values(&self, matchers: &[Matcher], label: &str) -> Option<BTreeSet<String>>;
 
-    /// The present result of a query.
+    /// Evaluates a query at the current time.
     ///
     /// # Errors
-    /// Why there is none.
+    /// The query can't be evaluated.
     fn evaluate(&self, query: &Query) -> Result<Value, Error>;
 }
 
@@ -30,7 +30,7 @@ fn has_series(store: &dyn Store, matchers: &[Matcher]) -> Option<bool> {
     Some(!store.label_values(matchers, NAME)?.is_empty())
 }
 
-/// What the stored series say about a dashboard.
+/// The result of checking a dashboard against the stored series.
 #[derive(Default)]
 pub(crate) struct SampleCheck {
     pub(crate) jobs: Vec<JobOffer>,

@@ -10,7 +10,7 @@ use super::choices::Choices;
 use super::{Store, has_series, jobs};
 use crate::notes::Notes;
 
-/// How many metrics of a panel a note names.
+/// A note names at most this many metrics of a panel.
 const NAMED_MAX: usize = 3;
 const NOT_TRIED: &str = "not tried, because the time was up or a variable's values could not be read";
 

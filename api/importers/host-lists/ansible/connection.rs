@@ -25,7 +25,7 @@ const ARGUMENTS: &[&str] = &["ansible_ssh_args", "ansible_ssh_common_args", "ans
 
 /// The connection plugins that log in over SSH and run a shell.
 const SSH_PLUGINS: [&str; 5] = ["ssh", "smart", "paramiko", "paramiko_ssh", "libssh"];
-/// The options of `ssh` that have an effect on the documents.
+/// The options of `ssh` that affect the imported documents.
 const OPTIONS: [&str; 6] =
     ["user", "port", "identityfile", "proxyjump", "proxycommand", "stricthostkeychecking"];
 /// The prefixes of other options of `ssh` that do not change which machine is reached.
@@ -59,7 +59,7 @@ pub(super) fn is_read(name: &str) -> bool {
         || [KEY_FILE, KEY, PASSPHRASE, PASSWORD, SUDO_PASSWORD].iter().any(|names| names.contains(&name))
 }
 
-/// Whether this variable says which machine is reached, or as whom.
+/// Returns whether this variable decides which machine is reached, or as which user.
 pub(super) fn is_of_address(name: &str) -> bool {
     [CONNECTION, HOST, PORT, USER, ARGUMENTS].iter().any(|names| names.contains(&name))
 }

@@ -64,7 +64,7 @@ pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) ->
     Ok(())
 }
 
-/// The pattern of a line with hosts, and their variables.
+/// Parses a line that lists hosts. Returns the host pattern and the variables.
 fn hosts(line: &str, place: &str) -> Result<Option<(String, Variables)>, InventoryError> {
     let words = shlex::split(without_comment(line)).ok_or(InventoryError::UnclosedQuote)?;
     let Some((pattern, assignments)) = words.split_first() else { return Ok(None) };
@@ -84,7 +84,7 @@ pub(crate) fn is_section(line: &str) -> bool {
     matches!(header(line), Some(Ok(_)))
 }
 
-/// Reads `[group]` or `[group:type]`. `None` if the line is no header; a host may begin with a bracket too.
+/// Parses `[group]` or `[group:type]`. Returns `None` if the line is not a header, because a host may also begin with a bracket.
 fn header(line: &str) -> Option<Result<(&str, Section), InventoryError>> {
     let inner = line
         .split('#')

@@ -14,9 +14,9 @@ pub(super) const ALL: &str = "all";
 pub(super) const UNGROUPED: &str = "ungrouped";
 /// How deep groups may be nested.
 const DEPTH_MAX: usize = 32;
-/// The most groups of one host, with their parents.
+/// One host may be in at most this many groups, including their parents.
 const GROUPS_MAX: usize = 256;
-/// The most times that a host gets a group or a variable. A short line with a range makes many.
+/// Limits the total number of groups and variables that are assigned to hosts, because one short line with a range can assign many.
 const ENTRIES_MAX: usize = 2_000_000;
 
 /// The value of a variable. It has no `Debug`, because it may be a password.
@@ -41,7 +41,7 @@ pub(super) type Variables = BTreeMap<Rc<str>, Rc<Variable>>;
 
 #[derive(Default)]
 pub(super) struct Inventory {
-    /// In the order of the files.
+    /// The hosts, in the order in which the files list them.
     pub(super) hosts: Vec<Member>,
     groups: BTreeMap<Rc<str>, Group>,
     positions: BTreeMap<String, usize>,
@@ -62,7 +62,7 @@ struct Group {
     variables: Variables,
     priority: Option<i64>,
     is_defined: bool,
-    /// Where it is first named.
+    /// The file and line that first name the group.
     place: String,
 }
 
@@ -70,7 +70,7 @@ struct Group {
 pub(super) struct Membership<'a> {
     /// All groups with their variables. Those of a later group override those of an earlier one.
     pub(super) groups: Vec<(&'a str, &'a Variables)>,
-    /// The groups that are no parent of another one, in the order of the files.
+    /// The host's groups that are not a parent of another of its groups, in the order of the files.
     pub(super) innermost: Vec<&'a str>,
 }
 
@@ -168,7 +168,7 @@ impl Inventory {
             .or_insert_with(|| Group { place: place.to_string(), ..Group::default() })
     }
 
-    /// The length of the longest way from `all` to a group. `None` if it takes more than `left` steps to find it.
+    /// Returns the length of the longest path from `all` to a group, or `None` if that needs more than `left` levels of recursion.
     fn depth<'a>(
         &'a self,
         name: &'a str,

@@ -26,10 +26,11 @@ use super::host::{GROUP_LABEL, Host, link_jumps};
 use super::notes::{Notes, SubjectKind};
 use super::pasted::{Wanted, check_hostname};
 
-/// The most variables that are tried as labels by default.
+/// By default, at most this many variables are considered as labels.
 const LABEL_VARIABLES_MAX: usize = 256;
 
-/// The hosts of inventories. `labels` are the variables that become labels; by default those that the inventories set.
+/// Reads the hosts of inventories. `labels` names the variables that become labels. By default, these are the variables that the
+/// inventories set.
 pub fn read(
     paths: &[PathBuf],
     playbook_dir: Option<&Path>,
@@ -67,7 +68,7 @@ fn existing_subdirectories(directories: &[&Path], name: &str) -> Vec<PathBuf> {
     directories.iter().map(|directory| directory.join(name)).filter(|path| path.is_dir()).collect()
 }
 
-/// The hosts of an inventory that is no file of this machine. Their groups always become labels.
+/// Reads the hosts of an inventory that is a text, and not a file on this machine. Their groups always become labels.
 pub(super) fn read_pasted(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<Host>, Error> {
     let mut inventory = Inventory::new();
     if begins_like_yaml(file) {
@@ -84,7 +85,7 @@ pub(super) fn read_pasted(file: &File, wanted: Wanted<'_>, notes: &mut Notes) ->
         return Importer { labels, ..Importer::new(Origin::Pasted, notes) }.hosts(&inventory);
     }
     let hosts = Importer::new(Origin::Pasted, notes).hosts(&inventory)?;
-    // Only their names, because values may be passwords.
+    // The note has only the names of the unused variables, because their values may be passwords.
     let unused: Vec<&str> =
         inventory.variable_names().into_iter().filter(|name| !connection::is_of_address(name)).collect();
     if !unused.is_empty() {
@@ -98,7 +99,8 @@ fn usual_labels(inventory: &Inventory) -> BTreeSet<&str> {
     names.filter(|name| !is_setting(name)).take(LABEL_VARIABLES_MAX).collect()
 }
 
-/// Whether a variable is meant for Ansible itself. One in capitals has no effect there, and should not pass as a label.
+/// Returns whether a variable is meant for Ansible itself. This includes such a name in capitals, which Ansible ignores, but which should
+/// not become a label.
 fn is_setting(name: &str) -> bool {
     name.to_lowercase().starts_with("ansible_")
 }
@@ -110,9 +112,9 @@ struct Importer<'a> {
     host_vars: Vec<PathBuf>,
     /// The variables that become labels.
     labels: BTreeSet<&'a str>,
-    /// The groups whose variables are in `names`.
+    /// The groups whose variable names have already been added to `names`.
     seen: BTreeSet<String>,
-    /// The variables that any host has.
+    /// The names of all variables that at least one host has.
     names: BTreeSet<Rc<str>>,
     notes: &'a mut Notes,
 }
@@ -139,7 +141,7 @@ impl<'a> Importer<'a> {
         Ok(hosts)
     }
 
-    /// `None` if the host is left out.
+    /// Builds a host from its variables. Returns `None` if the host is left out.
     fn host(&mut self, member: &Member, membership: &Membership<'_>) -> Result<Option<Host>, Error> {
         let groups = &membership.groups;
         // Ansible reads `all` in all directories before any other group.

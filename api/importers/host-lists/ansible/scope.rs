@@ -1,11 +1,11 @@
-//! The variables of one host. Of templates, only `{{ name }}` is filled in: others could run commands.
+//! Resolves the variables of one host. Only templates of the form `{{ name }}` are expanded, because others could run commands.
 
 use super::inventory::{Value, Variable, Variables};
 use crate::secrets::{Secret, is_key_path, is_secret_name};
 
-/// The most variables that one value may refer to, also through others.
+/// One value may refer to at most this many variables, directly or indirectly.
 const REFERENCES_MAX: usize = 32;
-/// The longest value that is filled in.
+/// A value may have at most this many bytes after its templates are expanded.
 const TEXT_BYTES_MAX: usize = 16 << 10;
 
 /// Why the value of a variable can't be used.
@@ -50,7 +50,8 @@ pub(super) struct Setting<'a> {
 }
 
 impl<'a> Scope<'a> {
-    /// Finds a variable that has several names. As in Ansible, the last name that is set counts, wherever it is set.
+    /// Finds a variable that has several alternative names. As in Ansible, the last of `names` that is set wins, regardless of which layer
+    /// sets it.
     pub(super) fn get(&'a self, names: &[&'a str]) -> Option<Setting<'a>> {
         names.iter().rev().find_map(|name| {
             let variable: &Variable = self.layers.iter().rev().find_map(|layer| layer.get(*name))?;
@@ -107,7 +108,7 @@ impl Setting<'_> {
         self.scope.fill_in(&self.variable.value, &mut Vec::new())
     }
 
-    /// The text for a label, which must not be made of secrets.
+    /// Returns the variable's value for use as a label. It fails if the value refers to a variable whose name suggests a secret.
     pub(super) fn label(&self) -> Result<String, ValueError> {
         let mut references = Vec::new();
         let text = self.scope.fill_in(&self.variable.value, &mut references)?;
@@ -134,11 +135,11 @@ impl Setting<'_> {
         Secret::UnknownFile { identity: self.identity(), origin: self.origin() }
     }
 
-    /// A text that is the same for two hosts if the value is.
+    /// Returns a text that is equal for two hosts if the variable has the same value for both.
     fn identity(&self) -> String {
         let mut references = Vec::new();
         self.scope.fill_in(&self.variable.value, &mut references).unwrap_or_else(|_| {
-            // The value is unknown. It depends on what is written in the variables on the way, and on the encrypted files.
+            // The value is unknown. So it is identified by the raw text of the variables that it refers to, and by the encrypted files.
             let used = references.iter().filter_map(|name| Some(self.scope.get(&[*name])?.variable));
             let mut parts: Vec<&str> = Vec::new();
             for variable in used.chain([self.variable]) {

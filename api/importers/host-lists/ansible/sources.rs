@@ -23,7 +23,7 @@ const EXTENSIONS: [&str; 4] = ["", "yml", "yaml", "json"];
 /// How a file of Ansible Vault begins.
 const VAULT: &str = "$ANSIBLE_VAULT;";
 
-/// What `group_vars` or `host_vars` have for one group or host.
+/// The variables that `group_vars` or `host_vars` define for one group or host.
 #[derive(Default)]
 pub(super) struct Found {
     pub(super) variables: Variables,

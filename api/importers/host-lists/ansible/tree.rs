@@ -14,16 +14,16 @@ use crate::notes::Notes;
 
 /// How deep lists and maps may be nested. A group takes two levels.
 const DEPTH_MAX: usize = 100;
-/// The most values of a file. An alias counts with all values that it stands for.
+/// A file may contain at most this many values. An alias counts as all the values that it refers to.
 const VALUES_MAX: usize = 2_000_000;
-/// A long text counts as one value for so many bytes, because each alias of it is copied.
+/// A long text counts as one value for every this many bytes, because it is copied for each alias.
 const VALUE_BYTES: usize = 64;
 const NULLS: [&str; 5] = ["", "~", "null", "Null", "NULL"];
 
 pub(super) enum Node {
     Scalar(Value),
     List(Vec<Rc<Node>>),
-    /// Each key is there once.
+    /// Each key occurs only once.
     Map(Vec<Entry>),
 }
 
@@ -151,7 +151,7 @@ impl Loader<'_> {
             }
             let maps =
                 if let Node::List(maps) = &*value { maps.as_slice() } else { std::slice::from_ref(&value) };
-            // Of several merged maps, the first one wins.
+            // If several merged maps have the same key, the first map wins.
             for map in maps.iter().rev() {
                 let Node::Map(entries) = &**map else {
                     return Err(self.at_current_line(InventoryError::InvalidMerge));

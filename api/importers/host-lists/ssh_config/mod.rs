@@ -18,11 +18,11 @@ use super::proxy::ProxyError;
 use super::secrets::Secret;
 use super::{address, algorithms, local, proxy};
 
-/// Services that take SSH, but run no commands.
+/// These services accept SSH connections, but run no commands.
 const GIT_SERVERS: [&str; 6] =
     ["github.com", "ssh.github.com", "gitlab.com", "bitbucket.org", "codeberg.org", "ssh.dev.azure.com"];
 
-/// The hosts of a configuration. `user` is for those that name none.
+/// Reads the hosts of a configuration. `user` is the default for hosts that name no user.
 pub fn read(
     path: &Path,
     user: Option<&str>,
@@ -115,7 +115,7 @@ fn resolve(
     let remote_user = user.as_deref().unwrap_or(lookup.default_user);
     tokens.push(('r', remote_user));
     if lookup.origin == Origin::Pasted {
-        // The files of its keys are on another machine.
+        // The key files are on another machine, so the first is taken without checking that it exists.
         host.login.key = options.keys.first().cloned().map(Secret::File);
     } else if uses_keys(&options) {
         host.login.key = key(alias, &options, &tokens, notes)?;
@@ -149,7 +149,7 @@ fn uses_keys(options: &Options) -> bool {
         && options.get("preferredauthentications").is_none_or(|methods| methods.contains("publickey"))
 }
 
-/// The first key of a host whose file exists, or else the first. OpenSSH tries all that exist.
+/// Returns the host's first key whose file exists, or its first key if none exists. OpenSSH tries all keys that exist.
 fn key(
     alias: &str,
     options: &Options,

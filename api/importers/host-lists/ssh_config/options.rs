@@ -17,7 +17,7 @@ const COMPARISONS_MAX: usize = 50_000_000;
 #[derive(Default)]
 pub(super) struct Options {
     values: BTreeMap<&'static str, String>,
-    /// Unlike other options, `IdentityFile` adds up.
+    /// Unlike other options, `IdentityFile` may be given several times, and all its values are used.
     pub(super) keys: Vec<String>,
 }
 
@@ -69,7 +69,7 @@ pub(super) struct Lookup<'a> {
 /// One pass through the configuration.
 struct Pass<'a> {
     alias: &'a str,
-    /// What `Host` lines are compared with: the alias, and in the final pass the host name.
+    /// The name that `Host` lines are compared with. It is the alias, or the host name in the final pass.
     name: &'a str,
     is_final: bool,
 }
@@ -123,7 +123,7 @@ impl<'a> Lookup<'a> {
         Ok(lookup)
     }
 
-    /// Completes `options`, which has what a command line would give. Returns the host name.
+    /// Adds the matching options of the configuration to `options`, which starts with those of a command line. Returns the host name.
     pub(super) fn complete(
         &self,
         alias: &str,

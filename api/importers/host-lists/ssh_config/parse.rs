@@ -17,7 +17,7 @@ use crate::{address, local};
 const INCLUDE_DEPTH_MAX: usize = 16;
 /// OpenSSH's only keywords up to this length are `Host`, `Match`, `Port`, `Tag` and `User`.
 const SHORT_KEYWORD_BYTES_MAX: usize = 5;
-/// The options that have an effect on the documents.
+/// The options that affect the imported documents.
 const OPTIONS: [&str; 17] = [
     "hostname",
     "port",
@@ -48,9 +48,10 @@ pub(super) struct Config {
     pub(super) has_final: bool,
 }
 
-/// Options in a row that apply to the same hosts.
+/// Consecutive options that apply to the same hosts.
 pub(super) struct Block {
-    /// The position of the block with the `Include` that this one is in, or follows. It only applies if that one does.
+    /// If this block is in an included file or follows an `Include`, this is the position of the block that has the `Include`. This block
+    /// applies only if that block applies.
     pub(super) parent: Option<usize>,
     pub(super) condition: Condition,
     pub(super) options: Vec<(&'static str, String)>,
@@ -67,13 +68,13 @@ pub(super) enum Condition {
 }
 
 pub(super) struct Criterion {
-    /// In lower case.
+    /// The name is in lower case.
     pub(super) name: String,
     pub(super) is_negated: bool,
     pub(super) patterns: Patterns,
 }
 
-/// Matches a text that one of its patterns matches, and none of its negated ones.
+/// A list of patterns. It matches a text if one of the patterns matches, and none of the negated patterns does.
 #[derive(Default)]
 pub(super) struct Patterns {
     pub(super) names: BTreeSet<String>,
@@ -105,7 +106,7 @@ fn matches_any(patterns: &[WildMatch], text: &str) -> bool {
     patterns.iter().any(|pattern| pattern.matches(text))
 }
 
-/// `reader` has read `file`, and reads the files that it includes.
+/// Parses a configuration. `reader` has already read `file`, and is used to read the files that it includes.
 pub(super) fn parse(file: &File, reader: Reader, notes: &mut Notes) -> Result<Config, Error> {
     let base = if Path::new(&file.name).starts_with("/etc/ssh") { "/etc/ssh" } else { "~/.ssh" };
     let mut parser = Parser { config: Config::default(), aliases: BTreeSet::new(), reader, base, notes };
@@ -210,7 +211,7 @@ impl Parser<'_> {
         };
         let mut pattern =
             if pattern.starts_with(['/', '~']) { pattern } else { format!("{}/{pattern}", self.base) };
-        // For the crate `glob`, two stars would also match directories at any depth.
+        // Reduce `**` to `*`, because the crate `glob` would also match directories at any depth with it.
         while pattern.contains("**") {
             pattern = pattern.replace("**", "*");
         }

@@ -52,7 +52,7 @@ const ADDRESSES: [&str; 29] = [
 /// The meaning of a column.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Column {
-    /// A name or an address. Which of the two depends on the other columns.
+    /// The column has a host's name or its address. The other columns decide which of the two it is.
     Host,
     Port,
     User,

@@ -16,12 +16,13 @@ use super::secrets::{Secret, is_key_path};
 use super::{address, proxy};
 
 const COLUMNS_MAX: usize = 256;
-/// What people and programs write into a cell that has no value.
+/// People and programs write these texts into a cell that has no value.
 const NO_VALUE: [&str; 6] = ["", "-", "n/a", "#n/a", "null", "\\n"];
-/// What people write for the address of a machine that has no fixed one.
+/// People write these words as the address of a machine that has no fixed address.
 const NO_ADDRESS: [&str; 7] = ["dhcp", "dynamic", "tbd", "tba", "none", "na", "unknown"];
 
-/// The hosts of a table, each after its place in the file. `None` if it has no header and no `titles` are given.
+/// Reads the hosts of a table, each paired with its location in the file. Returns `None` if the file has no header and no `titles` are
+/// given.
 pub(super) fn read(
     file: &File,
     titles: Option<&[String]>,
@@ -35,7 +36,7 @@ pub(super) fn read(
     let mut rows = sheet.rows();
     for row in rows.by_ref().take(above).filter(|row| !row.cells[0].starts_with('#')) {
         notes.leave_out_comment(&file.place(row.line), "it is above the header");
-        // Sorting a file moves its header below some hosts.
+        // Rows above the header may list hosts, because sorting a file moves its header down.
         row.cells.iter().for_each(|cell| notes.note_possibly_listed(cell));
     }
     let titles = titles.map(<[String]>::to_vec).or_else(|| rows.next().map(|row| row.cells));
@@ -81,10 +82,10 @@ pub(super) fn is_known_title(title: &str) -> bool {
 
 struct Header {
     titles: Vec<String>,
-    /// Of several columns with the same meaning, all but the first are labels.
+    /// The meaning of each column. If several columns have the same meaning, all but the first become labels.
     columns: Vec<Column>,
     name: usize,
-    /// The first of these that has a value is the address. The others are labels.
+    /// The positions of the address columns. The first one with a value gives the address, and the others become labels.
     addresses: Vec<usize>,
 }
 
@@ -106,7 +107,7 @@ impl Header {
         let mut addresses = columns::address_columns(&titles);
         let name = columns::name_column(&titles).or(addresses.first().copied());
         let name = name.ok_or(TableError::MissingHostColumn)?;
-        // A name is only an address if its title says so, or if there is no other.
+        // The column of names is used for addresses only if its title says so, or if there is no other address column.
         addresses.retain(|position| *position != name);
         if addresses.is_empty() || columns::is_address(&titles[name]) {
             addresses.push(name);

@@ -11,9 +11,9 @@ const TITLE_ROWS_MAX: usize = 20;
 /// A row that is not empty.
 pub(super) struct Row {
     pub(super) line: usize,
-    /// Without surrounding blanks, and without the empty ones at the end.
+    /// The cells have no surrounding blanks. Empty cells at the end of the row are removed.
     pub(super) cells: Vec<String>,
-    /// The number of its cells, with the empty ones.
+    /// The number of cells in the row, including the empty ones.
     pub(super) width: usize,
     /// Whether a quote in the row is not closed. The row then also contains the text of later rows.
     pub(super) has_open_quote: bool,
@@ -40,7 +40,8 @@ impl<'a> Sheet<'a> {
         }
     }
 
-    /// Finds the row with the most known column names. Returns the sheet in which it has them, and its position.
+    /// Finds the header, which is the row with the most known column names. Returns the sheet whose separator gives that result, and the
+    /// position of the row.
     pub(super) fn with_header(file: &'a File) -> Option<(Sheet<'a>, usize)> {
         let mut best = None;
         let mut most = (0, 0);
@@ -68,12 +69,13 @@ impl<'a> Sheet<'a> {
         best
     }
 
-    /// The sheet in which most of the first rows have so many columns.
+    /// Returns the sheet in which the most rows at the start of the file have `columns` columns.
     pub(super) fn with_columns(file: &'a File, columns: usize) -> Option<Sheet<'a>> {
         Sheet::candidates(file).into_iter().max_by_key(|sheet| sheet.fit(columns))
     }
 
-    /// Counts, in the first rows, the rows with exactly so many columns, and then all cells. A greater result is a better fit.
+    /// Scores the first rows of the sheet. Returns the number of rows with exactly `columns` columns, and the number of all cells. A
+    /// greater result is a better fit.
     fn fit(&self, columns: usize) -> (usize, usize) {
         let widths: Vec<usize> = self.rows().take(TITLE_ROWS_MAX).map(|row| row.cells.len()).collect();
         (widths.iter().filter(|width| **width == columns).count(), widths.iter().sum::<usize>())
@@ -110,7 +112,8 @@ impl<'a> Sheet<'a> {
     }
 }
 
-/// Whether quotes around a line break end in the middle of a cell. Then the second one opens a cell of a later row.
+/// Returns whether a quoted text that contains a line break ends in the middle of a cell. If so, its closing quote is really the opening
+/// quote of a cell in a later row.
 fn is_closed_within_cell(row: &[u8], separator: u8) -> bool {
     // The parts are alternately outside and inside of quotes. An empty one outside is the middle of `""`.
     let mut parts = row.split(|byte| *byte == b'"').skip(1);

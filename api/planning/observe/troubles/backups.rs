@@ -1,4 +1,4 @@
-//! Backups, their plans, and the keys that open them.
+//! Observes backups, backup plans, and the keys that decrypt backups.
 
 use rscaler_model::Kind;
 use rscaler_planners::troubles::finders::backups::{BackupPlan, Backups, RecoveryKey};

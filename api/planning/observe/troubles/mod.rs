@@ -19,7 +19,7 @@ use rscaler_planners::troubles::alerts::{Baseline, StoredAlert, objects_of};
 use rscaler_planners::troubles::{Found, Observed};
 use rscaler_state::State;
 
-/// Everything that the finders look at.
+/// Collects the inputs of all finders from the state.
 pub fn observe(handle: &Handle) -> Observed {
     Observed {
         now: handle.read(|state| state.clock().wall),
@@ -42,7 +42,8 @@ pub fn with_baseline(handle: &Handle, find: impl FnOnce() -> Found) -> (Baseline
     handle.read(|state| {
         for (kind, name) in objects {
             let Some(object) = state.object(kind, &name) else { continue };
-            // A uid is the index of the entry that created the object. An imported object has the index of another log.
+            // Keep only the objects that existed at the baseline. A uid is the index of the log entry that created the object. The time is
+            // checked too, because an imported object has the index of another log.
             if object.meta.uid <= applied || object.meta.created < baseline.now {
                 baseline.uids.insert((kind, name), object.meta.uid);
             }

@@ -1,4 +1,4 @@
-//! The entries in the `services` of clusters that nothing follows.
+//! Finds the entries in a cluster's `services` that have no effect.
 
 use rscaler_model::{Cluster, Kind, Name, NamedServer};
 use rscaler_planners::troubles::finders::objects::{Unfollowed, UnfollowedServer};

@@ -1,4 +1,4 @@
-//! Disowned machines, the size of the configuration, schedules and inventories.
+//! Observes disowned machines, the size of the configuration, schedules and inventories.
 
 use rscaler_model::{Cluster, FollowedInventory, Kind, Name, Node, Overlap, Schedule};
 use rscaler_planners::troubles::Cause;
@@ -37,7 +37,7 @@ pub fn observe(state: &State) -> Objects {
     objects
 }
 
-/// Why a restored cluster sends no list and deletes nothing yet.
+/// Returns why a restored cluster does not yet update its balancers or delete anything.
 pub fn restore_wait(state: &State, cluster: &Name) -> Option<Cause> {
     Some(match ownership::wait_of(state, cluster)? {
         Wait::Provider(source, None) => Cause::AwaitsProvider { provider: Some(source.clone()) },
@@ -67,11 +67,12 @@ fn busy_schedule(state: &State, name: &Name, schedule: &Schedule) -> Option<Busy
     })
 }
 
-/// `None` if the cluster follows nothing.
+/// Returns the last comparison of a cluster with the inventory or tag that it follows, or `None` if it follows nothing.
 pub fn follow_state(state: &State, cluster: &Name) -> Option<FollowState> {
     state.spec(Kind::Cluster, cluster)?.get::<Cluster>().filter(|spec| spec.follows())?;
     let report = state.follow_report(cluster).cloned().unwrap_or_default();
-    // Since the reading, people may have deleted hosts, moved them, or taken them from the inventory.
+    // Filter the missing hosts again. Since the inventory was read, people may have deleted or moved them, or ended their management by
+    // the inventory.
     let missing: Vec<Name> =
         report.missing.iter().filter(|host| is_inventory_host_of(state, host, cluster)).cloned().collect();
     let is_warning_current = !missing.is_empty() || report.listed == Some(0);
@@ -93,7 +94,7 @@ fn is_inventory_host_of(state: &State, host: &Name, cluster: &Name) -> bool {
     })
 }
 
-/// Leaves only what every viewer of the cluster may read. The error of an inventory that has further groups may quote their hosts,
+/// Removes the reasons that some viewers of the cluster may not read. The error of an inventory with other groups may quote their hosts,
 /// and a refusal may name any object that uses a host.
 pub fn withhold_reasons(state: &State, cluster: &Name, follow: &mut FollowState) {
     const WITHHELD: &str =

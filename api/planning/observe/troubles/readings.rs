@@ -1,4 +1,4 @@
-//! Failing readings, probed certificates, and the stored triggers that may report them.
+//! Observes failing readings, probed certificates, and the stored triggers that may report them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,9 +14,9 @@ use rscaler_planners::troubles::finders::stored_triggers::StoredTrigger;
 use rscaler_state::causes::{self, CheckCauses};
 use rscaler_state::{State, servers};
 
-/// The most failing readings of hosts that are copied.
+/// At most this many failing readings of hosts are copied into the planner's input.
 const FAILING_MAX: usize = 5000;
-/// The most failing readings that are scanned to choose those that are copied.
+/// At most this many failing readings are scanned to choose the ones to copy.
 const SCANNED_MAX: usize = 50_000;
 
 pub(super) fn observe(handle: &Handle) -> Readings {
@@ -184,7 +184,7 @@ fn certificate(state: &State, counter: &Name, id: SeriesId) -> Option<Certificat
         return None;
     }
     let (_, mut days_left) = store.latest(id)?;
-    // A failed probe has not seen a new certificate, so the last known one counts.
+    // A failed probe has seen no certificate, so the last known value is used.
     if days_left.is_nan() {
         let samples = store.window(id, i64::MIN, i64::MAX);
         days_left = samples.into_iter().map(|(_, days)| days).rfind(|days| !days.is_nan())?;

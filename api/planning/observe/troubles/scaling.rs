@@ -1,4 +1,4 @@
-//! The hosts, machines, releases and scaling policy of each cluster.
+//! Observes the hosts, machines, releases and scaling policy of each cluster.
 
 use rscaler_decide::scale;
 use rscaler_handle::Handle;

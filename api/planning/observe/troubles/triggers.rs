@@ -1,4 +1,4 @@
-//! Rules, routes and receivers.
+//! Observes rules, notification routes and receivers.
 
 use std::collections::BTreeMap;
 

@@ -55,7 +55,8 @@ pub fn plan(cluster: &Cluster) -> Option<PlannedChange> {
             changes.push((balancer.id.clone(), plan_first_list(observed, balancer)));
         }
     }
-    // An obsolete record protects the hosts that it lists until its successors have records.
+    // Forget obsolete records only once the balancers that replace them have records. Until then, an obsolete record protects the hosts
+    // that it lists.
     if !is_any_waiting {
         obsolete.retain(|old| old.run.is_none());
         changes.extend(obsolete.iter().map(|old| (old.id.clone(), BalancerChange::Forget)));
@@ -78,14 +79,14 @@ fn are_hosts_unknown(cluster: &Cluster) -> bool {
     observed.awaits_renamed_hosts || has_none && observed.records.is_empty()
 }
 
-/// The entries of the cluster's `balancers` that share a run, by their positions.
+/// One balancer: the entries of the cluster's `balancers` that run together, keyed by their positions.
 struct Balancer<'a> {
     id: BalancerId,
     entries: BTreeMap<u32, &'a Entry>,
 }
 
 impl Balancer<'_> {
-    /// Whether it includes this host of one of its entries.
+    /// Returns whether this balancer includes `host`, which is a target host of one of its entries.
     fn covers(&self, host: &Name) -> bool {
         match &self.id {
             BalancerId::Host(own) => own == host,
@@ -93,7 +94,7 @@ impl Balancer<'_> {
         }
     }
 
-    /// The entries that can wait for old requests in a second run.
+    /// Returns the positions of the entries that can wait for old requests to finish in a second run.
     fn phased(&self) -> Vec<u32> {
         // There is no second run if an entry produces a result, because that run would lack the results of the first.
         if self.entries.values().any(|entry| entry.action.result.is_some()) {
@@ -160,7 +161,7 @@ fn has_dependent_targets(entries: &[Entry]) -> bool {
     false
 }
 
-/// One balancer for each host of a target, unless an entry needs these hosts in one step.
+/// Returns one balancer id for each host of a target, unless an entry needs all these hosts in one step.
 fn ids_of(observed: &Balancers, target: &Target) -> Vec<BalancerId> {
     if let Target::Named(host) = target {
         return vec![BalancerId::Host(host.clone())];
@@ -256,7 +257,7 @@ fn reason_to_send_list(cluster: &Cluster, record: &BalancerRecord, present: &Bas
     }
     for (name, now) in &present.hosts {
         let Some(before) = record.baseline.hosts.get(name) else { continue };
-        // The first key may have been recorded by the successful run itself.
+        // A first key is no change unless the last run failed, because the successful run may itself have recorded that key.
         if before.keys != now.keys && (before.keys.is_some() || record.failure.is_some()) {
             return Some(TellReason::Changed);
         }

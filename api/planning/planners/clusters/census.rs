@@ -43,7 +43,7 @@ impl<'a> Census<'a> {
         self.capacity + self.launching
     }
 
-    /// Whether a machine is broken, but gets no successor yet: it has a shared fault, or it has not been marked so far.
+    /// Returns whether a machine is broken, but gets no replacement yet, because it has a shared fault or has not been marked so far.
     pub(super) fn is_replacement_deferred(&self, host: &Host) -> bool {
         let is_silent =
             matches!(host.health.health_gate, Some((HealthGate::Silent | HealthGate::Returning, _)));
@@ -99,7 +99,7 @@ impl<'a> Census<'a> {
             .saturating_sub(self.count(|host| host.is_leaving() && host.health.is_unhealthy))
     }
 
-    /// False for a while after the state has refused to begin the machine's removal.
+    /// Returns whether the machine's removal may be planned. This is false for a while after the state has refused to begin the removal.
     pub(super) fn may_remove(&self, host: &Host) -> bool {
         host.machine.as_ref().is_some_and(|machine| machine.not_before <= self.cluster.elapsed)
     }

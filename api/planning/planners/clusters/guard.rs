@@ -29,7 +29,7 @@ use crate::troubles::Hosts;
 
 /// A host that the guard has kept stays for another `unhealthy_for`, and at least this long.
 const GRACE_PERIOD_MIN: Duration = Duration::from_secs(10);
-/// That time is multiplied by this factor whenever the host has to return to the list, because each failed removal loses requests.
+/// The grace period is multiplied by this factor whenever the host has to return to the list, because each failed removal loses requests.
 const GRACE_PERIOD_FACTOR: u32 = 4;
 /// A host that gets no requests has `unhealthy_for` to recover from an overload, and at least this long.
 const RECOVERY_TIME_MIN: Duration = Duration::from_secs(20);
@@ -51,13 +51,13 @@ enum Tier {
 /// Counts of the hosts, taken before the guard removes or returns any of them.
 #[derive(Default)]
 struct HostCounts {
-    /// The hosts that may be working.
+    /// The number of hosts that may be working.
     hosts: usize,
     listed: usize,
     serving: usize,
-    /// When a listed host last began to fail, which may be due to the load of those that have left.
+    /// The last time at which a listed host began to fail. The cause may be the extra load from the hosts that have left the list.
     last_failure: Option<Timestamp>,
-    /// Of the hosts that still fail after their recovery time: when the last one left the list.
+    /// The last time at which a host left the list, among the hosts that still fail after their recovery time.
     last_broken: Option<Timestamp>,
     /// Whether a host has left so recently that the effect is not known yet.
     has_open_trial: bool,
@@ -92,7 +92,7 @@ fn unguarded_rule(cluster: &Cluster, judgement: &Judgement<'_>) -> Rule {
     } else if is_stopped(host) && judgement.is_dead() {
         Rule::Stopped
     } else if host.orders.is_outdated {
-        // A release can't reach it, but its application may well serve.
+        // A silent host that was listed is not treated as outdated. A release can't reach it, but its application may still serve.
         if host.readings.is_silent && was_listed(judgement) { Rule::Silent } else { Rule::Outdated }
     } else if host.orders.is_worked_on {
         Rule::Drained
@@ -196,7 +196,7 @@ fn keep_failing_hosts(cluster: &Cluster, judgements: &mut [Judgement<'_>], count
     }
 }
 
-/// Whether a host that has left for its health returns while too few hosts serve.
+/// Returns whether a host that left the list because it was unhealthy must be listed again, while too few hosts serve.
 fn is_recalled(cluster: &Cluster, judgement: &Judgement<'_>, count: &HostCounts) -> bool {
     let host = judgement.host;
     let Memory { out_since, failures, .. } = judgement.memory;
@@ -261,7 +261,7 @@ struct Fallback<'a> {
     cluster: &'a Cluster,
     /// Whether a job drains some host.
     has_batch: bool,
-    /// See [`has_one_host`].
+    /// Whether the cluster has only one host that could take requests; see [`has_one_host`].
     is_alone: bool,
     /// Whether a host in service does not answer logins.
     may_be_cut_off: bool,
@@ -342,7 +342,7 @@ fn record_decision(cluster: &Cluster, judgement: &mut Judgement<'_>) {
     }
 }
 
-/// Whether a host that has missed a release may leave the balancers for it now.
+/// Returns whether a host that has missed a release may now leave the balancers to install that release.
 pub(super) fn may_drain(cluster: &Cluster, judgements: &[Judgement<'_>], host: &Name) -> bool {
     has_one_host(cluster, judgements)
         || judgements.iter().any(|judgement| judgement.host.name != *host && serves(judgement))

@@ -100,7 +100,7 @@ pub(super) fn judge(cluster: &Cluster) -> Vec<Judgement<'_>> {
     judgements
 }
 
-/// The changes that store the judgements.
+/// Returns the changes that store the judgements in the state.
 pub(super) fn plan(cluster: &Cluster, judgements: &[Judgement<'_>]) -> Vec<ClusterChange> {
     let changed = judgements
         .iter()
@@ -138,7 +138,7 @@ pub(super) fn are_all_failing(cluster: &Cluster) -> bool {
     failing > 1
 }
 
-/// Whether a machine has yet to pass its cluster's health check after its warm-up.
+/// Returns whether a machine has not yet passed its cluster's health check after its warm-up.
 pub(super) fn is_unproven(cluster: &Cluster, host: &Host) -> bool {
     cluster.check.is_some() && host.machine.is_some() && !host.health.is_proven
 }
@@ -346,7 +346,7 @@ fn changes_of_host(cluster: &Cluster, judgement: &Judgement<'_>) -> Vec<ClusterC
     let name = &host.name;
     let before = &host.health;
     let mut changes = Vec::new();
-    // While an older peer prevents the planner's own records, the memory is stored in the notes of the host's health.
+    // If an older peer does not support the planner's own records, the memory is stored in the notes of the host's health instead.
     let mut in_notes = memory;
     if let Some(stored) = &host.record {
         in_notes = Memory::default();

@@ -1,4 +1,4 @@
-//! Launches the machines that a cluster lacks, and takes back launches and removals that are no longer right.
+//! Launches the machines that a cluster lacks, and cancels launches and removals that are no longer needed.
 
 use std::cmp::Reverse;
 
@@ -11,10 +11,11 @@ use super::guard::is_down;
 use super::reasons::{Reason, ReasonKind};
 use super::{HOSTS_MAX, marks};
 
-/// `apply` counts the hosts of the cluster for each launch, so a large cluster gets fewer launches in one plan.
+/// Limits the launches of one plan times the hosts of the cluster, because `apply` counts all hosts for each launch. So a large cluster
+/// gets fewer launches in one plan.
 const HOSTS_COUNTED_MAX: usize = 25_000;
 
-/// Takes back earlier decisions: keeps machines that were to leave, and withdraws orders that are not needed any more.
+/// Reverses earlier decisions: keeps machines that were going to be removed, and cancels launches that are no longer needed.
 pub(super) fn plan_reversals(census: &Census<'_>) -> Vec<ClusterChange> {
     let mut changes = keep_needed_machines(census);
     changes.extend(withdraw_needless_orders(census));
@@ -36,7 +37,7 @@ fn keep_needed_machines(census: &Census<'_>) -> Vec<ClusterChange> {
         }
     }
     let leaving = census.select(|host| {
-        // A broken machine would add no capacity, and be removed again.
+        // Don't cancel the removal of a broken machine, because it would add no capacity and be removed again.
         let is_broken =
             host.verdict.is_broken() || host.machine.as_deref().is_some_and(marks::is_reported_unhealthy);
         host.progress.is_reversible && !is_broken && !shows_new_fault(host)

@@ -111,7 +111,7 @@ pub(super) fn mark_for_replacement(host: &Host, reason: ReplaceReason) -> [Clust
     ]
 }
 
-/// Marks a machine as needless, and cancels its order if the provider has not made it yet.
+/// Marks a machine as surplus, and cancels its launch if the provider has not created the instance yet.
 pub(super) fn mark_as_surplus(host: &Host, event: FactType) -> Vec<ClusterChange> {
     let mut changes = vec![
         ClusterChange::Mark(host.name.clone(), Some(ReplaceReason::Surplus)),

@@ -14,7 +14,7 @@ use super::frozen::old_form;
 pub(super) struct Memory {
     /// Since when the host is not in the list for the balancers.
     pub(super) out_since: Option<Timestamp>,
-    /// Since when no balancer sends it requests.
+    /// The time since which no balancer has sent requests to the host.
     pub(super) idle_since: Option<Timestamp>,
     /// When the host last began to pass the health check.
     pub(super) recovered_at: Option<Timestamp>,

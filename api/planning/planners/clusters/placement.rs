@@ -14,11 +14,11 @@ pub struct Placement {
     pub is_in_balancer: bool,
 }
 
-/// The reason why a host is listed or not. The first five list it.
+/// The reason why a host is in the balancers' list or not. With the first five variants, the host is listed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Rule {
     InService,
-    /// The host would leave for its health, but fewer than half of the hosts serve.
+    /// The host is unhealthy and would leave the list, but it stays because fewer than half of the hosts serve.
     TooFewServe,
     /// The host is no longer needed, and leaves at the end of the guard's grace period.
     LeavesLater,
@@ -62,7 +62,7 @@ impl Rule {
     }
 }
 
-/// Where each host belongs now, and why.
+/// Returns for each host whether it belongs in the balancers now, and why.
 pub fn of_hosts(cluster: &Cluster) -> Vec<Placement> {
     let judgements = super::health::judge(cluster).into_iter();
     let mut all = Vec::from_iter(

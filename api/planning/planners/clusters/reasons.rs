@@ -38,11 +38,11 @@ pub enum ReasonKind {
     MachineLimit,
     PoolFull,
     AwaitsSuccessor,
-    /// The cluster does not shrink, because worse hosts would remain.
+    /// The cluster does not shrink, because too few of the remaining hosts would be as healthy as the one that would be removed.
     KeptForWorse,
     /// The balancers keep hosts that the inventory has dropped.
     ListKept,
-    /// A cordoned balancer has missed a list.
+    /// A cordoned balancer has missed an update of the list of members.
     BalancerCordoned,
 }
 

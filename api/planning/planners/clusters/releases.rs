@@ -38,7 +38,7 @@ pub(super) fn plan(cluster: &Cluster, judgements: &[Judgement<'_>]) -> Vec<Clust
     let hosts: Vec<(&LaggingHost, &Host)> =
         releases.hosts.iter().filter_map(|lagging| Some((lagging, cluster.host(&lagging.name)?))).collect();
     let may_drain = may_drain(cluster, &hosts);
-    // Only one host that is set up installs at a time, so that the others serve.
+    // Of the hosts that are already set up, only one installs at a time, so that the others keep serving.
     let mut is_busy = releases.has_open_run
         || hosts.iter().any(|(lagging_host, host)| lagging_host.is_installing && host.is_set_up());
     let mut changes = Vec::new();
@@ -154,14 +154,14 @@ fn after_failure(
             if failure.was_unreachable { UNREACHABLE_PAUSE_MAX } else { PAUSE_MAX },
         )
     };
-    // A person may want to look at a stranded machine.
+    // A stranded machine is kept, too, because a person may want to examine it.
     let is_kept = host.machine.is_none()
         || host.orders.is_protected
         || host.orders.is_cordoned
         || lagging_host.is_stranded;
     ClusterChange::FailInstall {
         host: host.name.clone(),
-        // On a host that serves, another try would probably fail again, and keep the others waiting.
+        // A host that still serves is not retried, because another attempt would probably fail again and keep the other hosts waiting.
         retry_at: (lagging_host.is_outdated || failure.was_unreachable).then_some(cluster.elapsed + pause),
         replaces: cluster.policy.is_some() && !is_kept && !failure.was_unreachable && host.mark().is_none(),
     }

@@ -42,7 +42,7 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
     changes
 }
 
-/// The hosts that must remain. A person's removal can take the desired number below `min` for a moment.
+/// Returns how many hosts must remain. If a person removes a host, the desired number can fall below `min` for a moment.
 fn required(census: &Census<'_>) -> usize {
     census.desired.max(census.policy.min as usize)
 }
@@ -188,7 +188,7 @@ fn may_be_needed(census: &Census<'_>, host: &Host) -> bool {
 /// The hosts that can take the place of a marked machine.
 struct Successors {
     serving: VerdictCounts,
-    /// Those of `serving` that pass the health check after their warm-up.
+    /// Counts the serving hosts that pass the health check after their warm-up.
     proven: VerdictCounts,
     /// The failed machines. They are counted so that each waits for one successor, and not for the successors of all the others.
     failed: VerdictCounts,
@@ -234,7 +234,7 @@ impl Successors {
             Some(ReplaceReason::Unhealthy | ReplaceReason::Requested) if !is_retiring(host) => {
                 self.proven.as_good_as(host) + unreadable
             }
-            // Only their first readings show which of the new machines work.
+            // Untried machines don't count, because only their first readings will show which of them work.
             Some(ReplaceReason::Surplus) if host.verdict == Verdict::Untried => {
                 census.capacity - self.untried
             }

@@ -10,7 +10,8 @@ use super::census::Census;
 use super::health::is_judged;
 
 pub(super) fn may_resume(cluster: &Cluster, census: Option<&Census<'_>>) -> bool {
-    // A host that a person has just added again probably serves, and a list before its first reading would drop it.
+    // Wait for the first reading of each untried host. A host that a person has just added again probably serves, and a list that is sent
+    // before that reading would drop it.
     if cluster.hosts.iter().any(|host| host.verdict == Verdict::Untried && is_judged(host)) {
         return false;
     }

@@ -18,14 +18,14 @@ use rscaler_decide::observed_deliveries::{
     Content, LATE, Outage, QUEUED_MAX, QueuedMessage, Receiver, UnsentThread,
 };
 
-/// During an outage, one message is tried after a pause of a tenth of the outage, within these limits.
+/// During an outage of a receiver, one message is retried after a pause of a tenth of the outage's duration, within these limits.
 const PROBE_PAUSE_MIN: Duration = Duration::from_secs(30);
 const PROBE_PAUSE_MAX: Duration = Duration::from_secs(60);
 /// A recovery or an event waits at most this long for firings, because the receiver may never accept one of them.
 const RECOVERY_WAIT_MAX: Duration = Duration::from_secs(600);
 /// If a requested thread has no run after this time, its alerts are muted or over.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// A shorter pause is not worth an additional attempt.
+/// Only a pause longer than this is ended early. A shorter one is not worth an additional attempt.
 const LONG_PAUSE: Duration = Duration::from_secs(10);
 
 /// The changes for one receiver. They must be applied in their order.
@@ -33,7 +33,8 @@ pub fn plan(receiver: &Receiver) -> Vec<PlannedChange> {
     let delays_recoveries = !receiver.needs_each_message && has_waiting_firing(receiver);
     let mut changes = Vec::new();
     for queue in &receiver.queues {
-        // If a program's first message is withdrawn, those behind it are sent anew with it.
+        // If the receiver needs each message, only the first is checked. If that is withdrawn, the messages behind it are sent again with
+        // it.
         let checked_count = if receiver.needs_each_message { 1 } else { queue.len() };
         // Handle the newest message first. Otherwise withdrawing an outdated message would start the next outdated one.
         for message in queue.iter().take(checked_count).rev().filter(|message| !message.is_in_flight) {

@@ -1,4 +1,4 @@
-//! What remains to do for an instance after its host has been deleted.
+//! Plans the cleanup at AWS for an instance whose host has been deleted.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use rscaler_model::target_groups::Withdrawals;
 use super::limits::Sizes;
 use super::{Call, Departed, Host, Observed, Source};
 
-/// The most addresses that are remembered. This leaves room for the withdrawals in [`Withdrawals::BYTES_MAX`].
+/// At most this many addresses are remembered, which leaves room for the withdrawals in [`Withdrawals::BYTES_MAX`].
 const ADDRESSES_MAX: usize = 1500;
 
 /// Records the registered addresses of hosts, so that they can be deregistered after a host is deleted. Machines are skipped: their own
@@ -41,7 +41,7 @@ pub(super) fn clean_up(observed: &Observed, sizes: &mut Sizes, withdrawals: &mut
     let mut calls = Vec::new();
     for (id, departed) in &observed.departed {
         match departed {
-            // Its host may come back, through `follow` or `undo`.
+            // Keep the record of the standby, because the instance's host may come back through `follow` or `undo`.
             Departed::InStandby => {
                 withdrawals.instances.entry(id.clone()).and_modify(|withdrawal| withdrawal.owed_capacity = 0);
             }

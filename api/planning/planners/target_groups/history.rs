@@ -7,7 +7,7 @@ use rscaler_model::target_groups::GroupHistory;
 
 use super::{Host, Instance, Observed, Want};
 
-/// The most instances whose affiliations are remembered. This leaves room for the rest of the stored row.
+/// The affiliations of at most this many instances are remembered, which leaves room for the rest of the stored row.
 const AFFILIATIONS_MAX: usize = 5000;
 /// How long a replacement must have served after its grace period before its group counts as recovered.
 const PROVEN_AFTER: Duration = Duration::from_secs(600);

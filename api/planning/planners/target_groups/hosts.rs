@@ -45,7 +45,7 @@ impl<'a> Planner<'a> {
             hosts.iter().filter(|host| host.want.is_out()).map(|host| &host.instance).collect();
         let mut remaining = BTreeMap::<&Balancer, Remaining>::new();
         for host in hosts.iter().filter(|host| !leaving.contains(&host.instance)) {
-            // A host that could not be read has no listings, but should take over, too.
+            // Add an entry for each membership. A host that could not be read has no listings, but should also take over requests.
             for membership in &host.memberships {
                 remaining.entry(&membership.balancer).or_default();
             }
@@ -138,7 +138,8 @@ impl<'a> Planner<'a> {
     /// Registers an instance that is in service with each load balancer that lacks it, and reports how far it has joined.
     fn register(&self, host: &Host, instance: &Instance) -> HostPlan {
         let has_joined = host.attachment == Attachment::Attached;
-        // Only a machine has a profile. Other hosts are here for an entry, or to undo what was done for one.
+        // Only a machine has a profile. Any other host is here because of an entry in `balancers`, or to undo what was done for such an
+        // entry.
         let is_returning = has_to_rejoin(host) || !has_joined && !host.is_machine;
         let mut calls = Vec::new();
         if is_returning {
@@ -244,7 +245,7 @@ impl<'a> Planner<'a> {
         let Some(others) = self.remaining.get(&listing.registration.balancer) else {
             return Ports::from([None]);
         };
-        // The removal of a machine deregisters only the target group's own port.
+        // A machine does not copy the ports of other hosts, because its removal deregisters only the target group's own port.
         if others.ports.len() == 1 && !host.is_machine {
             return others.ports.iter().flatten().copied().collect();
         }

@@ -1,4 +1,4 @@
-//! What AWS reports.
+//! The planner's inputs that are read from AWS.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,7 +10,7 @@ use super::{Host, Source, TargetState};
 
 #[derive(Clone, Debug, Default)]
 pub struct Observed {
-    /// By id.
+    /// The instances, keyed by their ids.
     pub instances: BTreeMap<String, Instance>,
     /// The Auto Scaling groups that could be read, by name. `None` if the group does not exist.
     pub groups: BTreeMap<String, Option<Group>>,
@@ -39,7 +39,7 @@ pub struct Instance {
     /// The name of its Auto Scaling group.
     pub group: Option<String>,
     pub lifecycle: Lifecycle,
-    /// Whether it does not run, whatever its group says.
+    /// Whether the instance is not running, regardless of the state that its group reports.
     pub is_stopped: bool,
     /// How many units of its group's capacity it counts for, if the group has weights.
     pub weight: Option<u32>,
@@ -53,7 +53,7 @@ pub struct Instance {
     pub is_healed_by_group: bool,
     /// Whether its group's `Launch` process is suspended. Standby can then begin, but not end.
     pub is_launch_suspended: bool,
-    /// One for each membership that could be read.
+    /// The instance's state in each load balancer of its host's memberships that could be read.
     pub listings: Vec<Listing>,
     /// Its state in the load balancers of its group that have no listing. Only the group changes these.
     pub other_balancers: BTreeMap<Balancer, TargetState>,
@@ -103,9 +103,10 @@ pub enum Lifecycle {
 pub struct Listing {
     pub registration: Registration,
     pub source: Source,
-    /// By port; `None` is the load balancer's own. Empty if the instance is not registered.
+    /// The state of the instance at each registered port. The key `None` is the load balancer's own port. The map is empty if the instance
+    /// is not registered.
     pub ports: BTreeMap<Option<u16>, TargetState>,
-    /// By port, as far as they were read.
+    /// The attributes of the target at each port for which they were read.
     pub attributes: BTreeMap<Option<u16>, TargetAttributes>,
 }
 

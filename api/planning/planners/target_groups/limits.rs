@@ -57,7 +57,7 @@ impl Sizes {
         withdrawals: &mut Withdrawals,
     ) -> Vec<Call> {
         let Some(Some(group)) = self.groups.get_mut(name) else { return Vec::new() };
-        // The call itself gives the capacity back, even if the group then terminates the instance at once.
+        // Nothing is owed after this call, because it gives the capacity back, even if the group then terminates the instance at once.
         withdrawals.instances.entry(host.instance.clone()).or_default().owed_capacity = 0;
         let returning = self.returning.entry(name.to_string()).or_default();
         *returning += capacity;
@@ -107,7 +107,8 @@ impl Sizes {
             if let Some(moved) = withdrawals.minimums.get(name).copied() {
                 let may_return = with_own_standby.contains(name)
                     || group.min < moved.original && has_standby(name, observed);
-                // A minimum above the desired capacity launches instances. That is right only if none is left to return.
+                // A minimum above the desired capacity launches instances. That is allowed only if no instance may still return from
+                // standby.
                 let ceiling = if may_return { group.desired } else { group.max };
                 let size = moved.original.min(ceiling);
                 if size > group.min {
@@ -146,7 +147,8 @@ fn unmoved(size: u32) -> MovedLimit {
     MovedLimit { original: size, furthest: size }
 }
 
-/// Adopts the limits that only a group's tag knows. Forgets those of deleted groups, and those that somebody else has set since.
+/// Adopts the moved limits that are recorded only in a group's tag. Forgets the moved limits of deleted groups, and those that somebody
+/// else has changed since.
 pub(super) fn refresh(withdrawals: &mut Withdrawals, observed: &Observed) {
     for (name, group) in &observed.groups {
         let minimum = withdrawals.minimums.remove(name);

@@ -71,7 +71,7 @@ pub enum Call {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HostPlan {
-    /// In order. A call that fails does not stop the others.
+    /// The calls are made in this order. A call that fails does not stop the others.
     pub calls: Vec<Call>,
     /// The host's attachment once the calls have succeeded.
     pub attachment: Attachment,
@@ -79,14 +79,14 @@ pub struct HostPlan {
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Plan {
-    /// Must be stored before any call is made.
+    /// The withdrawals must be stored before any call is made.
     pub withdrawals: Withdrawals,
     /// Further registrations of machines. They are stored with the withdrawals, so that a removal finds them.
     pub registrations: BTreeMap<Name, Vec<Registration>>,
     /// The calls that copy moved limits to their groups, for a control plane that is restored from an older backup. They come
     /// first, and may fail.
     pub tags: Vec<Call>,
-    /// Only the hosts that need a call, or whose attachment changes.
+    /// The plans of the hosts that need a call, or whose attachment changes. Other hosts have no entry.
     pub hosts: BTreeMap<Name, HostPlan>,
     /// The calls that restore the sizes of groups, and deregister the addresses of terminated instances.
     pub restorations: Vec<Call>,

@@ -1,27 +1,27 @@
-//! When a target has joined or left.
+//! Decides from a target's state whether it has joined or left its load balancer.
 
 use rscaler_model::Balancer;
 
 /// What a load balancer says about a target. The texts are its reasons.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TargetState {
-    /// It gets requests.
+    /// The target gets requests.
     Healthy,
-    /// It fails its health checks. A classic load balancer has then taken it out; the others may still send it requests.
+    /// The target fails its health checks. A classic load balancer then sends it no requests, but other kinds may still do so.
     Failing {
         why: String,
         is_out: bool,
     },
     Draining,
-    /// It is not registered.
+    /// The target is not registered.
     Absent,
     /// The load balancer does not exist.
     Deleted,
-    /// It gets no requests now, for example because it is stopped.
+    /// The target gets no requests now, for example because it is stopped.
     Out(String),
-    /// It will get none unless somebody changes the load balancer.
+    /// The target will get no requests unless somebody changes the load balancer.
     Unusable(String),
-    /// Its first checks are running, or the load balancer can't tell.
+    /// The target's first health checks are running, or the load balancer does not know its state.
     Undecided(String),
 }
 
@@ -65,8 +65,8 @@ impl TargetState {
         JoinStatus::NotYet(format!("{}: {why}", called(balancer)))
     }
 
-    /// `None` if the target has no requests any more. A read may not show the deregistration yet, so it is not enough that the
-    /// target is not draining.
+    /// Returns why the target has not left yet, or `None` if it has no requests any more. It is not enough that the target is not
+    /// draining, because a read may not show the deregistration yet.
     pub fn why_not_left(&self, balancer: &Balancer) -> Option<String> {
         let balancer = called(balancer);
         match self {

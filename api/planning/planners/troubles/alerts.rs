@@ -16,7 +16,7 @@ use super::{Cause, Found, Trouble, intermittent, wording};
 /// The annotation with [`Cause::reason`].
 pub const REASON: &str = "reason";
 const SUMMARY_BYTES_MAX: usize = 1200;
-/// If only the text of an alert changes, it is stored once in this many rounds, because some errors differ in each reading.
+/// If only the text of an alert changes, the change is stored only once in this many rounds, because some errors differ in each reading.
 const REWORDING_ROUNDS: u64 = 12;
 
 type Labels = BTreeMap<String, String>;
@@ -35,7 +35,7 @@ pub struct Baseline {
 pub struct StoredAlert {
     pub phase: Phase,
     pub alert: Arc<Alert>,
-    /// For the alert of a check that is still read: the longest time between two results.
+    /// If the alert is about a check that is still read, this is the longest time between two of its results.
     pub next_reading: Option<Duration>,
 }
 
@@ -174,7 +174,7 @@ pub fn objects_of(trouble: &Trouble) -> impl Iterator<Item = (Kind, Name)> + use
         trouble.node.clone().map(|name| (Kind::Node, name)),
         trouble.cluster.clone().map(|name| (Kind::Cluster, name)),
         backup_plan(&trouble.cause).map(|name| (Kind::BackupPlan, name.clone())),
-        // A built-in trigger is no stored object.
+        // A built-in trigger is skipped, because it is not a stored object.
         trouble.object.clone().filter(|(_, name)| BuiltIn::named(name).is_none()),
     ];
     objects.into_iter().flatten()

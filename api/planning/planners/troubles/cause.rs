@@ -44,7 +44,7 @@ macro_rules! causes {
 // Alerts store the name of their variant, and a leader never ends an alert with an unknown one. So don't rename or remove a
 // variant that has a trigger.
 causes! {
-    /// `code` is that of the failure, or the state of a Nagios plugin.
+    /// `code` is the code of the failure, or the state of a Nagios plugin.
     ReadingFails { code: String, kind: Option<FailureKind>, why: String, is_critical: bool } => Readings, Warning, "", CheckFails;
     /// One server of a pack is down, or can't be read.
     ServerFails { server: String, why: String, has_grant: bool } => Readings, Warning, "incomplete", CheckFails;
@@ -94,14 +94,14 @@ causes! {
     HostWithoutValues { host: Name } => Scaling, Warning, "silent", ScalingBlocked;
     IdlenessUnknown { host: Name } => Scaling, Warning, "silent", ScalingBlocked;
     AtMaximum { wanted: u32, max: u32 } => Scaling, Warning, "at-maximum", ScalingBlocked;
-    /// `failure` is that of the first balancer.
+    /// `failure` describes the failure of the first balancer in the list.
     BalancersFail { balancers: Vec<BalancerId>, failure: ScalingFailure } => Scaling, Warning, "balancers", OutOfService;
     /// A run for these balancers is slow. That needs no alert, because the run fails at its timeout.
     BalancersLag { balancers: Vec<BalancerId>, run: RunId } => Scaling, Warning, "balancers-lag";
     BalancersDiffer { balancers: Vec<BalancerId> } => Scaling, Warning, "balancers", OutOfService;
     AttachmentFails { host: Name, why: String } => Scaling, Warning, "balancers", OutOfService;
     Stranded { hosts: Hosts, run: RunId, job: Name } => Scaling, Warning, "stranded", OutOfService;
-    /// `is_kept`: the cluster has a policy, but rscaler has not made the first host, and so won't replace it.
+    /// `is_kept` is true if the cluster has a scaling policy, but rscaler did not launch the first host, and so won't replace it.
     Unhealthy { hosts: Hosts, is_kept: bool } => Scaling, Warning, "unhealthy", OutOfService;
     HealthUnconfirmed { hosts: Hosts } => Scaling, Warning, "unhealthy", OutOfService;
     AllUnhealthy => Scaling, Warning, "unhealthy", OutOfService;
@@ -173,7 +173,7 @@ impl Cause {
         self.row().check
     }
 
-    /// The field `check` in the API.
+    /// Returns the value of the field `check` in the API.
     pub fn check_name(&self) -> &str {
         match self {
             Cause::PeerUnwell { fault } => &fault.check,
@@ -207,7 +207,7 @@ impl Cause {
             Cause::ReadingFails { is_critical, .. } | Cause::ClusterReadingFails { is_critical, .. } => {
                 *is_critical
             }
-            // The severity is part of the ids of these alerts, and people's routes match it.
+            // These causes must stay warnings, because the severity is part of their alerts' ids, and people's routes match it.
             Cause::ReceiverFails { .. } | Cause::BackupFails { .. } => false,
             _ => self.status() == DiagnosisStatus::Failed,
         }

@@ -37,9 +37,10 @@ pub struct Trouble {
     pub told_by: Option<Name>,
     /// The trouble is expected, too recent, or the effect of another one. It begins no alert, but a firing alert continues.
     pub is_inhibited: bool,
-    /// The alert about its cause is still pending. So its own alert stays pending, in case the other never fires.
+    /// The alert for the fault that causes this trouble is still pending. So this trouble's alert stays pending too, in case the other
+    /// alert never fires.
     pub is_deferred: bool,
-    /// A reading fails only because its host does.
+    /// Whether the trouble is a reading that fails only because its host is failing.
     pub is_caused_by_host: bool,
     /// A firing alert keeps its severity, so that a plugin's warning does not page for the outage of its host.
     pub keeps_severity: bool,

@@ -24,7 +24,7 @@ pub fn of<'a>(inputs: &Inputs, counter: impl Fn(&Name) -> Option<&'a Counter>) -
     measured.iter().any(|input| exact_value(input, NAME).starts_with("probe_")).then_some(Signal::Probe)
 }
 
-/// `None` unless the input is the present status of checks.
+/// Returns the signal of one input, or `None` if the input does not read the current status of checks.
 fn of_input<'a>(input: &Input, counter: &impl Fn(&Name) -> Option<&'a Counter>) -> Option<Signal> {
     let range_ms = match input.need {
         Need::Latest => 0,

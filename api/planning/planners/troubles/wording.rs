@@ -1,4 +1,4 @@
-//! The sentences about troubles. No rule reads them.
+//! Writes the messages and the advice for troubles. They are only for people; no rule depends on their text.
 
 use std::fmt;
 use std::time::Duration;
@@ -132,7 +132,7 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
 
         Cause::ExpressionFails { why } => format!("may miss alerts: its expression fails: {why}"),
         Cause::RecordingFails { why } => {
-            // The error may quote the series of any cluster.
+            // Only a viewer of all clusters sees the error, because it may quote the series of any cluster.
             let why = if is_global { format!(": {why}") } else { String::new() };
             format!("counter {name} records nothing, because its expression fails{why}")
         }
@@ -575,7 +575,7 @@ impl fmt::Display for Hosts {
     }
 }
 
-/// `a, b, c, d, e and 3 more`.
+/// Formats a list of names as `a, b, c, d, e and 3 more`.
 fn some_of(names: &[Name]) -> String {
     let shown: Vec<&str> = names.iter().take(NAMES_SHOWN_MAX).map(Name::as_str).collect();
     match names.len() - shown.len() {

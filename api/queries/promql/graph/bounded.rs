@@ -21,19 +21,20 @@ pub(crate) struct Cells {
 }
 
 impl Cells {
-    /// The times after which a cell begins, and at which it ends.
+    /// Returns the time after which a cell begins, and the time at which it ends.
     pub(super) fn span(self, cell: usize) -> (i64, i64) {
         let end_ms = self.ends.time(cell);
         ((end_ms - self.ends.step_ms).max(self.from_ms), end_ms.min(self.to_ms))
     }
 
-    /// A grid as long as the columns are. Its times mean nothing.
+    /// Returns a grid with the length of a column of bounds. Only its length is meaningful, and not its times.
     pub(super) fn lanes(self) -> Grid {
         Grid { len: self.ends.len * LANES, ..self.ends }
     }
 }
 
-/// Whether bounds can be found for all parts of a query. Functions over time need no rollup's extremes, and others lose them.
+/// Returns whether bounds can be computed for all parts of a query. They are not computed for functions over time, which don't need the
+/// extremes of rollups, nor for other functions, which lose these extremes.
 pub(super) fn has_bounds(vector: &Vector) -> bool {
     match vector {
         Vector::Selector(selector) => selector.shift.at.is_none(),
@@ -81,7 +82,8 @@ fn update(
 }
 
 impl<'a> Evaluator<'a> {
-    /// Evaluates a vector that [`has_bounds`]. `None` if the usual code does it, because it only looks at labels.
+    /// Evaluates a vector for which [`has_bounds`] is true. Returns `None` if the ordinary evaluator can handle the operation, because it
+    /// looks only at labels.
     pub(crate) fn bounded(&self, vector: &Vector, cells: Cells, sink: Sink) -> Option<Result<()>> {
         Some(match vector {
             Vector::Selector(selector) => self.bounded_selector(selector, cells, sink),
@@ -160,7 +162,7 @@ impl<'a> Evaluator<'a> {
                 operate(operation, &mut column, &self.bounded_scalar(right, cells)?);
             }
         }
-        // A scalar is never absent, but it may be NaN.
+        // A scalar is never absent, but it may be NaN. So a cell without bounds gets unknown bounds.
         for lanes in column.chunks_exact_mut(LANES) {
             Bounds::write(Bounds::read(lanes).or(Some(Bounds::UNKNOWN)), lanes);
         }
@@ -248,7 +250,8 @@ fn clamp(bounds: Bounds, min: f64, max: f64) -> Bounds {
     raised.combine(Bounds::constant(max), Interval::lesser)
 }
 
-/// What a set operator leaves of a series. `decider` is the presence of the matching series on the other side.
+/// Returns the bounds of a series after a set operator has filtered it. `decider` is the presence of the matching series on the other
+/// side.
 fn filter(bounds: Bounds, op: SetOp, decider: Option<Presence>) -> Option<Bounds> {
     let is_matched = match decider {
         None => false,
@@ -297,7 +300,7 @@ impl Total {
 struct CellReader<'a> {
     samples: &'a Samples,
     lookback_ms: i64,
-    /// The first rollup and the first raw sample that are not before the cell.
+    /// The indexes of the first rollup and of the first raw sample that are not before the cell.
     rollup: usize,
     raw: usize,
     /// The time and the value of the last sample before them, unless the series has ended since.
@@ -373,7 +376,7 @@ struct Breaks {
 }
 
 impl Breaks {
-    /// Notes a gap before this time.
+    /// Records a gap if the series had no current sample just before `time_ms`.
     fn reach(&mut self, time_ms: i64) {
         if self.last_ms.is_none_or(|last_ms| time_ms - last_ms > self.lookback_ms) {
             self.add(self.last_ms.unwrap_or(0));

@@ -1,4 +1,4 @@
-//! Arithmetic on what is known of a series during a stretch of time.
+//! Arithmetic on the bounds of a series, which say what is known about its values during a period.
 //!
 //! The extremes of two series need not have been at the same time, so `max(a) / min(b)` may never have occurred. But when `a` had its
 //! peak, `b` was within its limits. So `max(a) / max(b)` was reached, and that is exact if `b` did not change.
@@ -7,7 +7,7 @@ use crate::column::{ABSENT, is_present};
 use crate::expr::Operation;
 use crate::math::Op;
 
-/// How many values of a column make one [`Bounds`].
+/// One [`Bounds`] is stored as this many consecutive values of a column.
 pub(super) const LANES: usize = 5;
 
 /// The numbers from `low` to `high`.
@@ -25,7 +25,7 @@ impl Interval {
         Interval { low: value, high: value }
     }
 
-    /// The smallest interval around both. NaN adds nothing.
+    /// Returns the smallest interval that contains both intervals. NaN is ignored.
     pub(super) fn hull(self, other: Interval) -> Interval {
         Interval { low: self.low.min(other.low), high: self.high.max(other.high) }
     }
@@ -75,7 +75,7 @@ pub(super) enum Presence {
     /// It had a value for a part of the time. The hash is of the times at which it appeared and disappeared, so series that are read
     /// together have the same hash.
     Partly(u32),
-    /// Perhaps never.
+    /// It is not known whether the series had a value at any time.
     Unknown,
 }
 
@@ -109,9 +109,9 @@ impl Presence {
 /// What is known of a series during a stretch of time.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) struct Bounds {
-    /// It had no value outside of these.
+    /// All values of the series were within this interval.
     pub limits: Interval,
-    /// It had a value of at most `reached.low`, and one of at least `reached.high`.
+    /// The series had a value of at most `reached.low`, and a value of at least `reached.high`.
     pub reached: Interval,
     pub presence: Presence,
 }
@@ -128,7 +128,7 @@ impl Bounds {
         Bounds { limits: Interval::point(value), reached: Interval::point(value), presence: Presence::Always }
     }
 
-    /// `None` if the series had no value.
+    /// Decodes bounds from the values of a column. Returns `None` if the series had no value.
     pub(super) fn read(lanes: &[f64]) -> Option<Bounds> {
         is_present(lanes[0]).then(|| Bounds {
             limits: Interval { low: lanes[0], high: lanes[1] },
@@ -173,7 +173,7 @@ impl Bounds {
         }
     }
 
-    /// The same for an aggregation, in which a series without a value counts as `neutral`.
+    /// Like `combine`, but for an aggregation, in which a series without a value counts as `neutral`.
     pub(super) fn merge(
         self,
         other: Bounds,
@@ -228,7 +228,7 @@ impl Bounds {
         }
     }
 
-    /// What a function of the series has surely reached at its dip and at its peak.
+    /// Returns the values that `function` of the series has certainly reached at the series's minimum and at its maximum.
     fn reached_by(self, function: impl Fn(Interval) -> Interval) -> Interval {
         if !self.has_occurred() {
             return Interval::EMPTY;

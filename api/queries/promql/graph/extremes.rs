@@ -19,22 +19,23 @@ use crate::expr::{Expr, Vector};
 use crate::rollups::PER_WINDOW_MIN;
 use crate::{Error, Options, Query, Result, Storage};
 
-/// How many values an evaluation at shorter steps may compute.
+/// An evaluation at shorter steps may compute at most this many values.
 const WORK_MAX: u64 = 30_000_000;
-/// Bounds take about this many times as long as a number.
+/// Computing bounds takes about this many times as long as computing a number.
 const WORK_PER_BOUNDS: u64 = 20;
-/// The most steps of one evaluation.
+/// One evaluation may have at most this many steps.
 const STEPS_MAX: u64 = 1_000_000;
-/// It may read this many raw samples, even if rollups were enough for the points.
+/// The search for extremes may read this many raw samples, even if the graph's points needed only rollups.
 const SAMPLES_MAX: u64 = 50_000_000;
 const TIME_MAX: Duration = Duration::from_secs(10);
 
-/// The options for a search whose points were begun at `began`. It gives up in time for the answer to be sent.
+/// Returns the options for the search for extremes. `began` is when the evaluation of the points started. The deadline leaves time to send
+/// the answer.
 pub(super) fn options_after(began: Instant, options: &Options) -> Options {
     let now = Instant::now();
     let left = options.deadline.map_or(TIME_MAX, |deadline| deadline.saturating_duration_since(now) / 2);
     let allowed = left.min(TIME_MAX);
-    // The search is skipped if the points alone took longer than it may take, because it reads the same samples.
+    // The search is skipped if the points alone took longer than the search is allowed to take, because it reads the same samples.
     let would_time_out = now - began > allowed;
     Options { deadline: Some(if would_time_out { now } else { now + allowed }), ..options.clone() }
 }
@@ -42,7 +43,7 @@ pub(super) fn options_after(began: Instant, options: &Options) -> Options {
 pub(super) struct Search<'a> {
     pub graph: &'a GraphQuery<'a>,
     pub template: &'a Template<'a>,
-    /// The interval that the windows of rates must fit.
+    /// The sample interval for which the windows of rates must be long enough.
     pub interval_ms: i64,
     pub storage: &'a dyn Storage,
     pub options: Options,
@@ -133,7 +134,7 @@ impl Search<'_> {
         }
         let raw_samples = self.series_read.saturating_mul(((end_ms - split_ms) / fastest_ms) as u64);
         if raw_samples > SAMPLES_MAX.max(2 * self.samples_read) {
-            // With steps as long as this, rollups stand in for raw samples, too.
+            // With steps of this length, rollups are also used in place of raw samples.
             return vec![Part { shortest_ms: PER_WINDOW_MIN * FIVE_MINUTES_MS, ..rolled_up }];
         }
         vec![Part { to_ms: split_ms, ..rolled_up }, Part { from_ms: split_ms, ..raw }]
@@ -190,7 +191,7 @@ impl Search<'_> {
         Values { step_ms: window_ms.min(self.graph.step_ms), window_ms }
     }
 
-    /// The shortest step within the budget, if a value takes `weight` times the usual work.
+    /// Returns the shortest step within the budget, if each value needs `weight` times the usual work.
     fn affordable_ms(&self, weight: u64) -> i64 {
         let steps = (WORK_MAX / (weight * self.work_per_step.max(1))).clamp(1, STEPS_MAX / weight);
         (self.graph.end_ms - self.graph.start_ms) / steps as i64
@@ -201,7 +202,8 @@ impl Search<'_> {
     }
 }
 
-/// The shortest multiple of `unit_ms`, from `shortest_ms` on, that divides the step. Without one, the first that covers the step.
+/// Returns the smallest multiple of `unit_ms` that is at least `shortest_ms` and divides the step. If there is none, it returns the first
+/// multiple that is at least as long as the step.
 fn divisor(step_ms: i64, shortest_ms: i64, unit_ms: i64) -> i64 {
     let parts_max = (step_ms / shortest_ms.max(unit_ms)).min(STEPS_MAX as i64);
     match (1..=parts_max).rev().find(|parts| step_ms % (parts * unit_ms) == 0) {
@@ -210,7 +212,8 @@ fn divisor(step_ms: i64, shortest_ms: i64, unit_ms: i64) -> i64 {
     }
 }
 
-/// Whether each cell has reached its limits. One of these may be the last sample of the cell before.
+/// Returns whether the series is known to have reached the limits of each cell. A limit may also have been reached in the previous cell,
+/// by its last sample.
 fn are_exact(values: &[f64]) -> bool {
     let mut before = Interval::EMPTY;
     for bounds in values.chunks_exact(LANES).filter_map(Bounds::read) {

@@ -1,4 +1,4 @@
-//! Measures how often series have samples. Only the samples can tell: no counter knows how often an agent sends.
+//! Measures the sample interval of series. It has to be measured from the samples, because no counter knows how often an agent sends.
 
 use std::cell::Cell;
 use std::collections::HashSet;
@@ -16,15 +16,15 @@ const HOUR_MS: i64 = 3_600_000;
 
 /// The interval is first measured in this much time before the end of the range, which is enough for most series.
 const RECENT_MS: i64 = 20 * 60_000;
-/// The others are read from this long before its start, which is enough for hourly samples.
+/// The remaining series are read from this long before the start of the range, which is enough for hourly samples.
 const EARLIER_MS: i64 = 3 * HOUR_MS;
 /// The interval is the median of at most this many gaps, so that an outage or a late sample does not count.
 const GAPS_MAX: usize = 9;
 
-/// Series with the same values of these labels are read together, so one of them stands for all.
+/// Series with the same values of these labels are read together, so only one of them has to be measured.
 const TARGET_LABELS: [&str; 5] = [NAME, "job", "instance", "node", "jvm"];
 
-/// Looks at the samples of a time range.
+/// Reads the samples of a time range to measure their interval.
 pub(super) struct Probe<'a> {
     pub storage: &'a dyn Storage,
     pub options: &'a Options,
@@ -47,14 +47,14 @@ impl Probe<'_> {
     fn slowest_of(&self, input: &Input) -> Option<i64> {
         let start_ms = input.at_ms.unwrap_or(self.start_ms) - input.offset_ms;
         let end_ms = input.at_ms.unwrap_or(self.end_ms) - input.offset_ms;
-        // To ask for samples that are gone would add a warning to the answer.
+        // Don't ask for raw samples that have expired, because that would add a warning to the answer.
         let oldest_ms = self.storage.raw_since_ms().min(start_ms);
         let mut measured = HashSet::new();
         let mut slowest = None;
         let mut samples = Samples::default();
         for (from_ms, gaps_min) in [(end_ms - RECENT_MS, 2), (start_ms - EARLIER_MS, 1)] {
             let from_ms = from_ms.max(oldest_ms);
-            // If the store fails, the query itself says why.
+            // An error of the store is ignored here, because the query itself will report it.
             let selected =
                 self.storage.select_latest(&input.matchers, from_ms, end_ms, self.options.series_max);
             let Ok(mut set) = selected else { break };
@@ -69,7 +69,7 @@ impl Probe<'_> {
                 }
                 let Some(interval_ms) = interval_ms(&samples, gaps_min) else { continue };
                 let last_ms = samples.times.last().or(samples.rollups.last().map(|rollup| &rollup.last_ms));
-                // A series that had ended before the first window must not widen the others.
+                // Ignore a series that ended before the first window, so that it does not widen the windows for the other series.
                 if last_ms.is_some_and(|last_ms| last_ms + rate_window_ms(0, interval_ms) >= start_ms) {
                     slowest = slowest.max(Some(interval_ms));
                     measured.insert(target);
@@ -80,7 +80,7 @@ impl Probe<'_> {
     }
 }
 
-/// What an evaluation has read.
+/// Statistics about the series that an evaluation has read.
 #[derive(Default)]
 pub(crate) struct Survey {
     pub(super) series: Cell<u64>,
@@ -102,7 +102,7 @@ impl Survey {
         }
     }
 
-    /// How short a peak must be to escape an evaluation with this step. `None` if it saw every sample.
+    /// Returns the duration below which an evaluation with this step may miss a peak, or `None` if it saw every sample.
     pub(super) fn resolution_ms(&self, step_ms: i64) -> Option<i64> {
         let skips_samples = self.fastest_ms.get().is_some_and(|fastest_ms| step_ms > fastest_ms);
         let resolution_ms = self.rollup_ms.get().max(if skips_samples { step_ms } else { 0 });

@@ -10,7 +10,7 @@ use crate::column::Series;
 use crate::{Samples, Value};
 
 pub(super) struct Lines {
-    /// The times of the points. Each stands for the time since the one before.
+    /// The times of the points. Each point represents the period since the previous point.
     times: Vec<i64>,
     series: BTreeMap<Labels, Line>,
     series_max: usize,
@@ -28,7 +28,7 @@ struct Line {
 pub(super) struct Reached {
     pub after_ms: i64,
     pub until_ms: i64,
-    /// Its ends may be in the wrong order, if little is known.
+    /// `low` may be above `high` if little is known about the values.
     pub values: Interval,
 }
 

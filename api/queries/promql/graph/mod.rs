@@ -1,6 +1,7 @@
-//! A query as a graph needs it: points at round times, windows that fit the series, and the extremes between the points.
+//! Evaluates a query for a graph: with points at round times, windows that fit the series, and the extremes between the points.
 //!
-//! `variables` fills in the windows, for which `intervals` measures how often samples come. `extremes` then looks between the points.
+//! `intervals` measures how often samples come, and `variables` uses that to fill in the windows. `extremes` then searches between the
+//! points.
 
 pub(crate) mod bounded;
 mod bounds;
@@ -23,7 +24,7 @@ use crate::eval::Evaluator;
 use crate::query::{STEPS_MAX, check_times, matrix};
 use crate::{Answer, Options, Result, Storage, bad};
 
-/// The most points of all series together. Their extremes take 64 MB.
+/// All series together may have at most this many points. Their extremes then need 64 MB.
 const POINTS_MAX: usize = 4_000_000;
 
 /// What a graph shows. Times are in ms since the Unix epoch.
@@ -31,13 +32,13 @@ const POINTS_MAX: usize = 4_000_000;
 pub struct GraphQuery<'a> {
     /// PromQL, which may have `$__rate_interval`, `$__interval` and `$__interval_ms`.
     pub text: &'a str,
-    /// If it equals the end, the answer is that of an instant query.
+    /// The start of the graph. If it equals `end_ms`, the answer is that of an instant query.
     pub start_ms: i64,
     /// The time of the last point.
     pub end_ms: i64,
-    /// The shortest time between two points. Up to 15 s, it grows to the interval of the samples.
+    /// The shortest time between two points. If the sample interval is longer, the step is raised to it, but to at most 15 s.
     pub step_ms: i64,
-    /// The most series of a range.
+    /// A graph over a time range has at most this many series. Further series are left out.
     pub series_max: usize,
     /// Whether to look for the extremes between the points.
     pub has_extremes: bool,
@@ -46,7 +47,7 @@ pub struct GraphQuery<'a> {
 /// The result of a [`GraphQuery`].
 #[derive(Clone, PartialEq, Debug)]
 pub struct Graph {
-    /// The points. A series that had values only between them has none.
+    /// The points of each series. A series has no points if it had values only between them.
     pub answer: Answer,
     /// For each series of the answer, the steps in which it had other values than that of its point.
     pub extremes: Vec<Vec<Extremes>>,
@@ -54,11 +55,11 @@ pub struct Graph {
     pub is_truncated: bool,
     /// The time between two points.
     pub step_ms: i64,
-    /// What `$__rate_interval` was, if the query has it.
+    /// The value that was used for `$__rate_interval`, if the query has that variable.
     pub window_ms: Option<i64>,
-    /// The interval of the slowest series that the window had to fit.
+    /// The longest sample interval among the series, which the window had to fit.
     pub interval_ms: i64,
-    /// If the extremes may not be exact: a peak or a dip that is shorter than this may have gone further.
+    /// This is set if the extremes may not be exact. A peak or a dip that is shorter than this may have been more extreme than reported.
     pub resolution_ms: Option<i64>,
 }
 
@@ -167,7 +168,7 @@ impl GraphQuery<'_> {
         if self.step_ms > USUAL_INTERVAL_MS { 0 } else { self.end_ms }
     }
 
-    /// The steps, and then the end if it is none of them.
+    /// Returns the grid of the steps, and a second grid for the end time if that is not one of the steps.
     fn grids(&self) -> Vec<Grid> {
         let steps = grid_within(self.start_ms, self.end_ms, self.step_ms, self.origin_ms());
         let mut grids = Vec::from_iter(steps);

@@ -43,7 +43,8 @@ impl<'a> Template<'a> {
         self.filled(values, values)
     }
 
-    /// The query with the shorter windows of `near`. They stay long if the result grows with them, as an `increase` does.
+    /// Returns the query with the shorter windows of `near`. It keeps the windows of `far` if the result grows with the window, as an
+    /// `increase` does.
     pub(super) fn zoomed_in(&self, far: Values, near: Values) -> Result<Query> {
         let grows = PARTS.captures_iter(self.text).any(|part| {
             let is_factor = variable(&part).is_some() && part.name("before").is_none();
@@ -72,7 +73,8 @@ impl<'a> Template<'a> {
         Ok([inputs.selectors, inputs.pinned].concat())
     }
 
-    /// A variable that begins a range gets its value from `of_ranges`.
+    /// Replaces the variables and parses the query. A variable at the start of a range gets its value from `of_ranges`, and any other from
+    /// `usual`.
     fn filled(&self, usual: Values, of_ranges: Values) -> Result<Query> {
         Query::parse(&PARTS.replace_all(self.text, |part: &Captures| {
             let before = part.name("before").map_or("", |before| before.as_str());

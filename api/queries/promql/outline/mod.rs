@@ -1,7 +1,7 @@
-//! What an alerting expression measures, and with what it compares that.
+//! Finds what an alerting expression measures, and what it compares that value with.
 //!
-//! The result of such an expression is empty while all is well, so a graph must draw its parts instead. These are cut from the
-//! text, and stay as their author wrote them. Start with [`measures`].
+//! The result of such an expression is empty while all is well, so a graph must draw its parts instead. The parts are cut from the text,
+//! and stay as their author wrote them. Start with [`measures`].
 
 mod narrow;
 mod shape;
@@ -19,7 +19,7 @@ use crate::expr::{Expr, Scalar};
 use crate::parse::{prepare, tokens};
 use crate::{Query, Result};
 
-/// The most measures of an expression, and the most limits of each.
+/// An expression has at most this many measures, and each measure at most this many limits.
 const PARTS_MAX: usize = 8;
 
 /// Something that an expression measures.
@@ -29,20 +29,20 @@ pub struct Measure {
     pub expr: String,
     /// `expr` with its `and` and `unless` clauses that drop series regardless of their values.
     pub watched: String,
-    /// Empty if the expression compares nothing.
+    /// The comparisons of this measure. The list is empty if the expression compares nothing.
     pub limits: Vec<Limit>,
     /// Whether the results of the expression have the labels of its series.
     pub labels_results: bool,
-    /// Whether `expr` only tells if there is a result, because no measure decides that.
+    /// Whether `expr` only shows if the expression has a result. This is used if no measure decides the result.
     pub is_presence: bool,
 }
 
 /// A comparison that a measure must pass to become a result.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Limit {
-    /// Such as `>`, with the measure on its left.
+    /// The operator, such as `>`. The measure is its left operand.
     pub op: &'static str,
-    /// What is on its right.
+    /// The right operand of the comparison.
     pub bound: Bound,
 }
 
@@ -51,11 +51,11 @@ pub struct Limit {
 pub enum Bound {
     /// A finite number.
     Number(f64),
-    /// The PromQL of series.
+    /// A PromQL expression that returns series.
     Series(String),
 }
 
-/// The measures of an alerting expression, at least one. The first gives its value to the results, if any does.
+/// Returns the measures of an alerting expression. There is at least one. If a measure gives its value to the results, it comes first.
 ///
 /// # Errors
 /// If the query is not valid.
@@ -79,7 +79,7 @@ pub fn measures(query: &str) -> Result<Vec<Measure>> {
 /// A [`Measure`] that is still made of tokens.
 struct Part<'a> {
     measure: Tokens<'a>,
-    /// Each begins with its `and` or `unless`.
+    /// The clauses that filter the measure. Each begins with its `and` or `unless`.
     guards: Vec<Tokens<'a>>,
     limits: Vec<(&'static str, Tokens<'a>)>,
     labels_results: bool,
@@ -217,7 +217,7 @@ fn variability(side: Tokens<'_>) -> Variability {
 
 struct Comparison {
     symbol: &'static str,
-    /// With the sides swapped.
+    /// The equivalent operator if the two operands are swapped.
     mirrored: &'static str,
     negated: &'static str,
 }

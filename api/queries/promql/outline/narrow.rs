@@ -1,4 +1,4 @@
-//! Rewrites a query so that it yields fewer series. The values of labels stay text.
+//! Rewrites a query so that it returns fewer series. Label values are quoted, so that they can't change the query's syntax.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -10,10 +10,10 @@ use crate::expr::{Expr, Source, Vector};
 use crate::parse::{prepare, tokens};
 use crate::{Result, bad};
 
-/// Each label makes the query deeper, and the depth has a limit.
+/// Limits the number of labels, because each one nests the query more deeply, and the depth of a query is limited.
 const LABELS_MAX: usize = 32;
 
-/// A string of PromQL.
+/// Formats a text as a PromQL string literal.
 pub fn quoted(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n"))
 }
@@ -42,7 +42,7 @@ pub fn within(query: &str, matcher: &str) -> Result<String> {
     Ok(narrowed + &query[copied..])
 }
 
-/// The selectors that are meant to find series, each once. Those in `absent` are not.
+/// Returns each selector that is meant to find series, without duplicates. Selectors inside `absent` are left out.
 ///
 /// # Errors
 /// If the query has no valid tokens.

@@ -1,4 +1,4 @@
-//! Recognises a formula, whatever its spacing, its windows and its further matchers.
+//! Recognises two queries as the same formula, even if their spacing, their windows or their additional matchers differ.
 
 use std::collections::BTreeSet;
 
@@ -6,19 +6,19 @@ use super::syntax::{self, Call, Tokens};
 use crate::Result;
 use crate::parse::tokens::{self, Kind};
 
-/// A query, taken apart into what two uses of one formula share, and what they may not.
+/// A query, split into the part that two uses of one formula share, and the parts in which they may differ.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Shape {
-    /// All that is outside braces and brackets.
+    /// The text of the query outside braces and brackets.
     pub skeleton: String,
-    /// What is in brackets, such as `5m`.
+    /// The texts in brackets, such as `5m`.
     pub windows: BTreeSet<String>,
     /// The label, the operator and the value of each matcher.
     pub matchers: BTreeSet<(String, String, String)>,
 }
 
 impl Shape {
-    /// The shape of a query. If that is the maximum, the minimum or the mean of something, the shape of that follows.
+    /// Returns the shape of a query. If the query is the maximum, the minimum or the mean of an operand, the operand's shape follows.
     ///
     /// # Errors
     /// If the query has no valid tokens.

@@ -18,7 +18,7 @@ pub(super) fn are_equal(one: Tokens<'_>, other: Tokens<'_>) -> bool {
     one.len() == other.len() && one.iter().zip(other).all(|(one, other)| one.text == other.text)
 }
 
-/// Without the parentheses around the whole.
+/// Removes the parentheses that enclose all of the tokens.
 pub(super) fn bare(mut tokens: Tokens<'_>) -> Tokens<'_> {
     while let Some(last) = closing(tokens).filter(|last| last + 1 == tokens.len()) {
         tokens = &tokens[1..last];
@@ -69,10 +69,10 @@ fn after_groupings(mut tokens: Tokens<'_>) -> Tokens<'_> {
 pub(super) struct Binary<'a> {
     pub(super) left: Tokens<'a>,
     pub(super) operator: &'a Token<'a>,
-    /// Such as `bool` and `on (node)`.
+    /// The modifiers of the operator, such as `bool` and `on (node)`.
     pub(super) modifiers: Tokens<'a>,
     pub(super) right: Tokens<'a>,
-    /// All but `left`.
+    /// All tokens after `left`.
     pub(super) tail: Tokens<'a>,
 }
 
@@ -111,7 +111,7 @@ pub(super) struct Call<'a> {
 }
 
 impl<'a> Call<'a> {
-    /// `None` unless the tokens are one call and nothing else.
+    /// Parses a call. Returns `None` unless the tokens are exactly one call.
     pub(super) fn of(tokens: Tokens<'a>) -> Option<Call<'a>> {
         let (name, rest) = tokens.split_first().filter(|(name, _)| name.kind == Kind::Word)?;
         let rest = after_groupings(rest);

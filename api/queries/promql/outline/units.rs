@@ -25,7 +25,7 @@ enum Unit {
     Named(String),
     /// A quotient of equal units. It becomes a percentage only if it is multiplied by 100.
     Quotient,
-    /// Something times 100, as at the beginning of `100 * a / b`.
+    /// A value that is multiplied by 100, as at the beginning of `100 * a / b`.
     Hundredfold,
 }
 

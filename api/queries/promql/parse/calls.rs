@@ -141,7 +141,7 @@ fn of_value(name: &str) -> Option<fn(f64) -> f64> {
         "sinh" => f64::sinh,
         "cosh" => f64::cosh,
         "tanh" => f64::tanh,
-        // `f64::asinh` calls `hypot`, with which the program would need glibc 2.35.
+        // Use `libm`, because `f64::asinh` calls `hypot`, which would make the program depend on glibc 2.35.
         "asinh" => libm::asinh,
         "acosh" => f64::acosh,
         "atanh" => f64::atanh,
@@ -183,7 +183,8 @@ fn absent_over_time(range: Range) -> Vector {
     Vector::Absent(Box::new(Vector::OverTime(OverTime::Present, range, None)), labels)
 }
 
-/// The labels that a missing series would have. A later matcher on the same label takes it away again.
+/// Returns the labels that a missing series would have, from the equality matchers. A later matcher on the same label removes that label
+/// again.
 fn implied(matchers: &[Matcher]) -> Labels {
     let mut named = std::collections::BTreeSet::from([NAME]);
     Labels::new(matchers.iter().map(|matcher| {

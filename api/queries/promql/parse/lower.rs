@@ -15,12 +15,12 @@ use crate::expr::{
 use crate::math::Op;
 use crate::{Error, Result, bad, experimental};
 
-/// The most regular expressions in a query. Each may take milliseconds and a megabyte to compile.
+/// A query may have at most this many regular expressions, because each may need milliseconds and a megabyte to compile.
 const PATTERNS_MAX: usize = 64;
 
 pub(crate) struct Lowering<'a> {
     texts: &'a Texts,
-    /// Dashboards repeat a long pattern in each selector. It is compiled once.
+    /// Caches compiled patterns, because dashboards repeat a long pattern in each selector.
     patterns: RefCell<BTreeMap<(String, bool, String), Matcher>>,
     pattern_count: Cell<usize>,
     /// The matchers of each selector so far.
@@ -256,7 +256,7 @@ impl From<Vector> for Expr {
     }
 }
 
-/// The parser checks most types, but not all: it passes `ln(0)`.
+/// These conversions check the type again, because the parser does not check all types. For example, it accepts `ln(0)`.
 impl Expr {
     pub(crate) fn scalar(self) -> Result<Scalar> {
         if let Expr::Scalar(scalar) = self { Ok(scalar) } else { self.unexpected("scalar") }

@@ -1,5 +1,5 @@
-//! A text becomes `tokens`, is made safe for the parser in `prepare`, and the parser's tree is checked and turned into an
-//! [`Expr`](crate::expr::Expr) by `lower`.
+//! Parses a query in three steps. `tokens` splits the text, and `prepare` makes it safe for the parser. `lower` checks the parser's tree,
+//! and turns it into an [`Expr`](crate::expr::Expr).
 
 mod calls;
 mod lower;

@@ -16,7 +16,7 @@ use crate::{Error, Result, bad, experimental};
 
 const PLACEHOLDER: &str = "__text_";
 
-/// What the placeholders stand for. The value of a matcher comes with its operator.
+/// The original texts that the placeholders replace. The value of a matcher is stored with its operator.
 #[derive(Default)]
 pub(crate) struct Texts(Vec<(String, MatchOp)>);
 
@@ -26,7 +26,7 @@ impl Texts {
         format!("{PLACEHOLDER}{}_", self.0.len() - 1)
     }
 
-    /// What a name or string of the parser's tree was in the query.
+    /// Returns the original text of a name or a string in the parser's tree.
     pub(crate) fn get<'a>(&'a self, name: &'a str) -> (&'a str, MatchOp) {
         let find = || self.0.get(name.strip_prefix(PLACEHOLDER)?.strip_suffix('_')?.parse::<usize>().ok()?);
         find().map_or((name, MatchOp::Equal), |(text, op)| (text, *op))
@@ -120,7 +120,7 @@ fn rewrite(query: &str, tokens: &[Token], texts: &mut Texts) -> Result<String> {
             _ if token.is_any(&["step"]) && tokens::closing(rest).is_some() => {
                 return experimental("the function step()");
             }
-            // Here they are names, which the parser would take for keywords.
+            // These words are names here. They get placeholders, because the parser would read them as keywords.
             _ if token.is_any(&["offset", "step", "anchored", "smoothed"])
                 || token.text.starts_with(PLACEHOLDER) =>
             {
@@ -144,7 +144,7 @@ fn match_op(token: &Token) -> Option<MatchOp> {
     }
 }
 
-/// What is between brackets: a range, and for a subquery a colon and perhaps a step.
+/// Rewrites the tokens between brackets: a range, and for a subquery a colon and an optional step.
 fn range(query: &str, tokens: &[Token]) -> Result<String> {
     let Some(colon) = tokens.iter().position(|token| token.text == ":") else {
         return positive_seconds(query, tokens);

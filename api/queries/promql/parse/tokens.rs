@@ -4,18 +4,19 @@ use promql_parser::util::unquote_string;
 
 use crate::{Error, Result, bad, parse_duration_ms};
 
-/// The longest query. It leaves room for the patterns with some thousand host names that Grafana generates.
+/// A query may have at most this many bytes. That leaves room for the patterns with thousands of host names that Grafana generates.
 pub(crate) const BYTES_MAX: usize = 128 << 10;
 const TOKENS_MAX: usize = 10_000;
-/// The parser, the evaluator and `Drop` all recurse over the tree. This depth fits a stack of 2 MiB without optimisation.
+/// Limits the depth of the tree, because the parser, the evaluator and `Drop` all recurse over it. This depth fits a stack of 2 MiB
+/// without optimisation.
 pub(crate) const DEPTH_MAX: usize = 200;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Kind {
     Word,
-    /// A duration is its seconds.
+    /// A number, or a duration in seconds.
     Number(f64),
-    /// Without quotes and escapes.
+    /// The content of a string, without its quotes and with its escapes resolved.
     String(String),
     Symbol,
 }
@@ -60,7 +61,7 @@ impl Token<'_> {
     }
 }
 
-/// The tokens of a query that is neither too long nor too deep.
+/// Splits a query into tokens. It fails if the query is too long or too deeply nested.
 pub(crate) fn split(query: &str) -> Result<Vec<Token<'_>>> {
     if query.len() > BYTES_MAX {
         return bad(format!("the query is longer than {BYTES_MAX} bytes"));

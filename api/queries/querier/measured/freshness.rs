@@ -17,11 +17,11 @@ use crate::{LOOKBACK_MS, Querier, bounds};
 
 /// A node is expected to have the series that it has had within this time.
 const REMEMBERED: Duration = DAY;
-/// After so many intervals a sample is no longer current, and a source that fails has stopped.
+/// After this many intervals a sample is no longer current, and a source that keeps failing counts as stopped.
 const INTERVALS: u32 = 3;
-/// How many series of one reading are looked at. They are written together.
+/// At most this many series of one reading are examined. That is enough, because they are all written together.
 const SERIES_MAX: usize = 256;
-/// How far the time of the log, which moves in ticks, may be behind that of a sample.
+/// The time of the Raft log advances in ticks, so it may be up to this far behind the time of a sample.
 pub(crate) const LOG_LAG: Duration = Duration::from_secs(1);
 
 /// The nodes whose freshness is wanted, and the rule by which it is judged.
@@ -35,7 +35,7 @@ pub(crate) struct FreshnessQuery<'a> {
 /// What shows that a node was measured.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FreshnessRule {
-    /// Each series must be new.
+    /// A node counts as measured only if each of its series has a new sample.
     AllSeries,
     /// Like `AllSeries`, but the sample of a recording rule is as old as the start of its ranges, and a failing source stops sooner.
     Strict,
@@ -49,7 +49,7 @@ pub(crate) enum FreshnessRule {
 /// How fresh the inputs of an expression are.
 #[derive(Default)]
 pub(crate) struct Freshness {
-    /// A node is missing if nothing says that it should have a series.
+    /// The freshness of each node. A node has no entry if nothing indicates that it should have a series.
     pub(crate) of_nodes: BTreeMap<Name, Sign>,
     /// Since when all series of the selector that changes fastest have had a sample.
     pub(crate) sampled: Option<Timestamp>,
@@ -243,7 +243,8 @@ impl Querier {
         })
     }
 
-    /// The series that a selector finds within the last day. Those of nodes that have left show only that their counter has such series.
+    /// Finds the series that a selector matches within the last day. A series of a node that has left is used only as evidence that its
+    /// counter has such series.
     fn sources(&self, matchers: &[Matcher], query: &FreshnessQuery<'_>) -> Result<Sources, StorageError> {
         let matchers = bounds::in_both_spellings(matchers);
         let mut found = BTreeMap::<[String; 3], (Labels, Vec<SeriesId>)>::new();
@@ -291,7 +292,7 @@ fn freshness_of_reading(state: &State, counter: &Name, node: &Name, at: Timestam
     if check.failure.is_none() {
         last_reading(state, counter, node.as_str(), at).map(Sign::Measured)
     } else if check.failures_in_row == 0 {
-        // Only a part of the output was wrong, and the series may have been in that part.
+        // The result is unknown: only a part of the output was invalid, and the series may have been in that part.
         None
     } else if state.has_unreachable_check(node) {
         Some(Sign::Silent)
@@ -375,7 +376,7 @@ fn freshness_of_source(
     let since = at - max_silence;
     let last = series.iter().filter_map(|id| Some(Timestamp(store.latest(*id)?.0))).max()?;
     let Ok(node) = Name::new(place) else { return Some(Sign::Silent) };
-    // Without a failure, it may be that no peer has tried.
+    // A source counts as stopped only if its reading has failed. Otherwise it is possible that no peer has tried to read it.
     let has_failed =
         state.checks_of(&node).find(|(of, _)| *of == name).is_none_or(|(_, check)| check.failure.is_some());
     let has_stopped = last <= since && has_failed && !state.has_unreachable_check(&node);

@@ -31,11 +31,11 @@ use crate::LOOKBACK_MS;
 /// Whether a series was measured.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum SeriesStatus {
-    /// An expression can rely on its samples.
+    /// An expression can rely on the samples of the series.
     Current,
-    /// A successful reading lacks it, or it is no longer read.
+    /// A successful reading lacks the series, or the series is no longer read.
     Ended,
-    /// It may still exist, but its readings have failed or have not arrived.
+    /// The series may still exist, but its readings have failed or have not arrived.
     NotMeasured,
 }
 

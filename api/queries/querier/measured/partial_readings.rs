@@ -10,7 +10,7 @@ use rscaler_state::servers::{self, Health};
 
 const DEVICE_ERROR: &str = "node_filesystem_device_error";
 const FILE_TIME: &str = "node_textfile_mtime_seconds";
-/// The metrics of a Linux host whose series come and go, by prefix, with the groups that read them.
+/// The prefixes of the Linux metrics whose series can appear and disappear, each with the collector groups that read them.
 const LINUX_GROUPS: &[(&str, &[&str])] = &[
     ("node_bonding_", &["bonding"]),
     ("node_cgroup_", &["cgroups"]),
@@ -50,7 +50,7 @@ struct EndedSeries<'a> {
 }
 
 impl EndedSeries<'_> {
-    /// Whether its own server or JVM was read or is no longer watched, while another one explains the failure of the reading.
+    /// Returns whether the server or JVM of this series was read or is no longer watched, and the reading has failed for another server.
     fn was_server_read(&self, state: &State, counter: &Name) -> bool {
         let Ok(host) = Name::new(self.key.node) else { return false };
         let jvm = self.label("instance").and_then(|instance| Some(instance.split_once('/')?.1));

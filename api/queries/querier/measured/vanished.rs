@@ -21,9 +21,9 @@ const QUEUED_MS_MAX: i64 = 60_000;
 
 /// A result that a query has had, and lacks now.
 pub struct Vanished {
-    /// Those of its labels that have come from series.
+    /// The labels of the result that came from its input series.
     pub labels: Labels,
-    /// When it was last there.
+    /// The last time at which the query returned the result.
     pub seen_ms: i64,
 }
 
@@ -170,7 +170,7 @@ impl Querier {
 struct Facts {
     counter: Name,
     interval_ms: i64,
-    /// How long after its time a sample or a marker may be stored.
+    /// How long after its timestamp a sample or a stale marker may be stored.
     delay_ms: i64,
     /// The time of its last sample or marker.
     last_ms: i64,

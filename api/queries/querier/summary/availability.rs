@@ -27,12 +27,12 @@ const METHOD: &str = "Availability is the time in which a host answered, divided
     Time in which the whole host was muted counts as maintenance, and time without readings as unmeasured: both are neither up nor \
     down. Time before a host was added, or after it was removed, is left out.";
 
-/// What node_exporter, Telegraf and Vector send by default.
+/// Selects a metric that node_exporter, Telegraf or Vector sends by default. Any sample of it shows that the host was running.
 const SIGNS_OF_LIFE: &str = r#"{__name__=~"node_load1|system_load1|host_load1"}"#;
 const WITHOUT_UP: &str = "by the samples of its agent, so an outage is unmeasured";
-/// Assumed for an agent, or a deleted counter, if a reading has no neighbours.
+/// The interval that is assumed for an agent or a deleted counter, if no neighbouring reading shows the real one.
 const USUAL_INTERVAL_MS: i64 = MINUTE_MS;
-/// The most counters that a note names.
+/// A note names at most this many counters.
 const NAMED_MAX: usize = 3;
 
 /// Fills the cells, and drops the removed hosts that did not exist in the period. Returns the notes for the table.
@@ -69,7 +69,7 @@ pub(super) fn fill(
     Ok([METHOD.to_string()].into_iter().chain(gone).collect())
 }
 
-/// A host's time in the period, in ms. What the parts leave of `existed` is unmeasured.
+/// A host's time in the period, in ms. The part of `existed` that the other fields do not cover is unmeasured.
 struct Times {
     existed: i64,
     maintenance: i64,
@@ -123,7 +123,7 @@ impl Times {
 struct Readings {
     up: ByHost,
     signs_of_life: ByHost,
-    /// By the name of the counter.
+    /// The interval of each counter, keyed by its name.
     intervals_ms: HashMap<String, i64>,
     linux_counters: BTreeSet<String>,
     /// The period, with the readings before and after it.
@@ -175,13 +175,14 @@ impl Readings {
         for (series, meaning, remark) in sources {
             let known = all.len();
             let until = all.iter().map(|stretch| stretch.time.start).min().unwrap_or(*self.time.end());
-            // The margin of `time` is no part of the period.
+            // Stop if only the margin at the start of `time` is left, because that is not part of the period.
             if until <= self.time.start() + HOUR_MS {
                 break;
             }
             for one in series {
                 let pieces = read(reader, one, *self.time.start()..=until, meaning)?;
-                // The counters of a new host begin together, in no order.
+                // Skip a series that began only shortly before the known readings, because the counters of a new host start together, in
+                // any order.
                 if known > 0 && pieces.first().is_some_and(|first| until - first.first_ms < LOOKBACK_MS) {
                     continue;
                 }
@@ -204,7 +205,7 @@ impl Readings {
     }
 }
 
-/// Reads the coarsest data, and the finest only where something has happened.
+/// Reads the coarsest rollups, and reads the finest data only for times with downtime or missing readings.
 fn read(
     reader: &mut Reader<'_>,
     series: &Series,

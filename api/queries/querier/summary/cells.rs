@@ -1,4 +1,4 @@
-//! Columns, and the words in their cells.
+//! Builds the columns of a summary, and formats the texts of their cells.
 
 use rscaler_types::{SummaryCell, SummaryColumn};
 
@@ -49,7 +49,7 @@ pub(super) fn duration(ms: i64) -> SummaryCell {
     number(seconds as f64, duration_text(seconds))
 }
 
-/// In the two largest units, such as `2h 5m`.
+/// Formats a duration in its two largest units, such as `2h 5m`.
 pub(super) fn duration_text(seconds: i64) -> String {
     let amounts =
         [(seconds / 86_400, "d"), (seconds / 3600 % 24, "h"), (seconds / 60 % 60, "m"), (seconds % 60, "s")];

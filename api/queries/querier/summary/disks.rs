@@ -27,7 +27,7 @@ pub(super) const METHOD: &str = "Days until full go by how the fullest moment of
 /// used.
 const FULL_PERCENT: f64 = 99.5;
 const HORIZON_DAYS: f64 = 365.0;
-/// The most other disks that a note names.
+/// A note names at most this many other disks.
 const NAMED_MAX: usize = 5;
 
 struct Disk<'a> {
@@ -71,7 +71,7 @@ pub(super) fn fill(querier: &Querier, hosts: &mut [Host], now_ms: i64) -> Result
         }
         Ok(())
     })?;
-    // Many disks have no number of days, so the usage decides their order.
+    // Sort by usage, because many disks have no forecast in days by which they could be ordered.
     hosts.sort_by(|one, other| percent_used(other).total_cmp(&percent_used(one)));
     Ok(())
 }
@@ -146,7 +146,7 @@ fn read_days(
     Ok(days)
 }
 
-/// The cells are about the disk that is full first, or else about the fullest one. The note has the others.
+/// Fills the host's cells for the disk that will be full first, or else for the fullest disk. The note lists the other disks.
 fn describe(host: &mut Host, mut disks: Vec<Disk<'_>>) {
     disks.sort_by(|one, other| {
         days_or_infinity(one).total_cmp(&days_or_infinity(other)).then(other.percent.total_cmp(&one.percent))

@@ -78,7 +78,7 @@ impl Facts<'_> {
         self.fill(column, selector, &mut |reading| Ok(Some(cell(&reading.series))))
     }
 
-    /// `cell` gets the time and the value of the last sample.
+    /// Builds a cell by calling `cell` with the time and the value of the last sample.
     fn of_value(
         &mut self,
         column: Column,

@@ -1,33 +1,33 @@
-//! Estimates when a disk will be full. Pure.
+//! Estimates when a disk will be full. The functions here are pure.
 //!
-//! A line through all samples is fooled by a nightly backup that is deleted again, by a cleanup, and by a resize. So this compares
-//! the fullest moment of each day with that of the day before, and leaves out jumps that don't recur.
+//! A linear fit through all samples is misled by a nightly backup that is deleted again, by a cleanup, and by a resize. So this module
+//! compares the fullest moment of each day with that of the day before, and ignores jumps that don't recur.
 
 use rscaler_labels::is_stale;
 use rscaler_promql::Samples;
 
 use super::{DAY_MS, HOUR_MS};
 
-/// How many days are looked at. What happens weekly occurs at least twice in them.
+/// The forecast uses this many days of history. A weekly event occurs at least twice in that time.
 pub(super) const DAYS: usize = 22;
-/// Two changes are the fewest that can tell a trend from a jump.
+/// A forecast needs at least this many days, because it takes two daily changes to distinguish a trend from a jump.
 pub(super) const DAYS_MIN: usize = 3;
 const WEEK: usize = 7;
-/// A change is a jump if it is so many times larger than the usual one.
+/// A daily change is a jump if it is this many times larger than the usual change.
 const JUMP: f64 = 3.0;
-/// A weekly rotation frees the growth of at most so many days. It is more than seven, because days differ.
+/// A weekly rotation frees the growth of at most this many days. It is more than seven, because the growth differs from day to day.
 const ROTATED_DAYS_MAX: f64 = 10.0;
 /// Days are also divided into slices of this length, to detect a disk that has only just begun to fill.
 const SLICE_MS: i64 = 4 * HOUR_MS;
 const SLICES_PER_DAY: usize = (DAY_MS / SLICE_MS) as usize;
 
-/// A series by days. A day is 24 hours, and the first one ends now.
+/// The history of a series, divided into days. A day is 24 hours, and the first one ends now.
 #[derive(Clone)]
 pub(super) struct Days {
     now_ms: i64,
     /// The lowest value of each day; NaN if it has none.
     lows: [f64; DAYS],
-    /// The same for each slice of the last eight days.
+    /// The lowest value of each slice of the last eight days.
     slice_lows: [f64; (WEEK + 1) * SLICES_PER_DAY],
     /// The last value, with its time.
     last: Option<(i64, f64)>,
@@ -92,8 +92,8 @@ impl Days {
         losses.iter().flatten().any(|loss| *loss < limit)
     }
 
-    /// The loss per day that each of the last three slices has had beyond the same hours three days and a week earlier. A copy has
-    /// ended by then, and what recurs has happened on one of those days.
+    /// Returns the extra loss of free space per day that all of the last three slices show, compared with the same hours three days and a
+    /// week earlier. A one-time copy would have ended within three slices, and a recurring task would also show on one of those days.
     fn sudden_pace(&self) -> f64 {
         let mut least = f64::INFINITY;
         for slice in 0..3 {
@@ -129,12 +129,12 @@ pub(super) enum Forecast {
     TooLittleHistory,
 }
 
-/// What the history can't tell yet.
+/// Says why a forecast is uncertain while the history is short.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) enum Uncertainty {
-    /// A weekly cleanup may still come in time.
+    /// The history is shorter than a week, so a weekly cleanup may still come before the disk is full.
     NoWholeWeek,
-    /// The forecast takes a cleanup for a weekly one, though it has happened only once.
+    /// The forecast assumes that a cleanup is weekly, although it has happened only once.
     OneCleanup,
 }
 
@@ -167,7 +167,8 @@ pub(super) fn forecast(free: &Days, size: Option<&Days>) -> (Forecast, Option<Un
     if pace <= 0.0 {
         return (Forecast::NotFilling, one_cleanup);
     }
-    // The disk is full at its fullest moment. That of the last day says too little if space was gained since.
+    // The forecast starts from the fullest moment of a day. If space was freed since the last day's fullest moment, the current value
+    // minus the usual daily dip is used instead.
     let dip = (free.usual_range() - pace).max(0.0);
     let days = (free_now - dip).max(free.lows[0]).max(0.0) / pace;
     let unseen_days = WEEK.saturating_sub(losses.len());
@@ -175,8 +176,8 @@ pub(super) fn forecast(free: &Days, size: Option<&Days>) -> (Forecast, Option<Un
     (Forecast::FullIn { days }, one_cleanup.or(no_whole_week))
 }
 
-/// Whether a jump has freed about a week's growth at most, and the disk lasts until the next one. A weekly rotation would not have let
-/// the disk grow in the week before that, too.
+/// Returns whether a jump looks like the first run of a weekly rotation: it has freed at most about a week's growth, and the disk lasts
+/// until the next run. It is no rotation if the disk also grew in the week before, because a rotation would have prevented that.
 fn is_first_rotation(losses: &[Option<f64>], day: usize, free_now: f64) -> bool {
     let Some(gain) = losses[day].map(|loss| -loss) else { return false };
     let earlier = losses.iter().skip(day + 2);
@@ -194,7 +195,7 @@ fn mean<'a>(losses: impl Iterator<Item = &'a Option<f64>>) -> Option<f64> {
     (!known.is_empty()).then(|| known.iter().sum::<f64>() / known.len() as f64)
 }
 
-/// The days on which free space has grown because the size has.
+/// Returns the days on which free space grew because the disk was enlarged.
 fn resizes(losses: &[Option<f64>], of_size: &[Option<f64>]) -> Vec<usize> {
     (0..losses.len().min(of_size.len())).filter(|day| is_resize(losses[*day], of_size[*day])).collect()
 }
@@ -230,7 +231,8 @@ fn usual(losses: &[Option<f64>]) -> f64 {
     lower_median(losses.iter().flatten().map(|loss| loss.abs()).collect())
 }
 
-/// What each of the last three days has lost beyond the same day a week earlier. A week's mean would be slow to show that.
+/// Returns the extra loss that all of the last three days show, compared with the same days a week earlier. The mean of a week would be
+/// slow to show such a change.
 fn new_pace(losses: &[Option<f64>]) -> f64 {
     let beyond = (0..DAYS_MIN).map(|day| Some(loss_on(losses, day)? - loss_on(losses, day + WEEK)?.max(0.0)));
     beyond.map(Option::unwrap_or_default).fold(f64::INFINITY, f64::min)

@@ -10,13 +10,13 @@ use super::cells::Column;
 use crate::{Owner, Querier};
 
 const HOSTS_MAX: usize = 50_000;
-/// How many hosts are looked at while the state is locked.
+/// At most this many hosts are examined each time the state is locked.
 const HOSTS_AT_ONCE: usize = 256;
 
-/// All hosts that have had one name.
+/// The history of one host name, which may have belonged to several hosts.
 pub(super) struct Host {
     pub(super) name: Name,
-    /// The oldest first. There is at least one.
+    /// The host's periods in clusters, the oldest first. There is at least one.
     pub(super) stays: Vec<Stay>,
     pub(super) cells: BTreeMap<String, SummaryCell>,
 }
@@ -24,7 +24,7 @@ pub(super) struct Host {
 /// The time of a host in one cluster.
 pub(super) struct Stay {
     pub(super) cluster: Name,
-    /// Those that it has now, or had when it left.
+    /// The labels that the host has now, or had when it left the cluster.
     pub(super) labels: BTreeMap<String, String>,
     pub(super) joined: Timestamp,
     pub(super) left: Option<Timestamp>,

@@ -1,4 +1,4 @@
-//! When hosts were in maintenance. Windows that were changed or deleted since are taken from the audit trail.
+//! Finds the times when hosts were in maintenance. Windows that were later changed or deleted are taken from the audit trail.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -16,9 +16,10 @@ use super::periods::Periods;
 use super::series::failed;
 use crate::{AT_ONCE, Querier};
 
-/// The most openings of one recurring window in a period.
+/// At most this many openings of one recurring window are considered in a period.
 const OPENINGS_MAX: usize = 100_000;
-/// A mute that is to begin now has a `from` that is a little earlier, because the clock of its client may be fast.
+/// A mute that should begin at once may have a `from` up to this much before the time when it was stored, because the clock of its client
+/// may be fast.
 const CLOCK_MARGIN: Duration = Duration::from_secs(120);
 
 /// The windows that were open in a period, each with those times.
@@ -34,7 +35,7 @@ impl Maintenance {
     pub(super) fn read(querier: &Querier, period: &Range<i64>) -> Result<Maintenance, StorageError> {
         let mut windows = Vec::new();
         for Version { object, counts } in stored(querier)?.into_iter().chain(replaced(querier)?) {
-            // Triggers still fire in a window that holds back only their messages or steps.
+            // A window that only holds back messages or steps is ignored, because triggers still fire during it.
             let Some(window) = object.spec.get::<MaintenanceWindow>().filter(|window| window.only.is_none())
             else {
                 continue;
@@ -67,8 +68,8 @@ impl Maintenance {
     }
 }
 
-/// A stored window counts from its `from`, even if it was entered later. One that recurs may have no `from`, and an edit may have
-/// changed its times: it then counts from when it was stored.
+/// Returns the current version of each window. It applies from its `from`, even if it was entered later. A recurring window may have no
+/// `from`, or an edit may have changed its times. It then applies from the time when it was stored.
 fn stored(querier: &Querier) -> Result<Vec<Version>, StorageError> {
     querier.step(|state| {
         state.objects_of(Kind::MaintenanceWindow).filter_map(|(_, object)| stored_version(object)).collect()
@@ -84,7 +85,7 @@ fn stored_version(object: &Arc<Object>) -> Option<Version> {
     Some(Version { object: Arc::clone(object), counts: since.0..i64::MAX })
 }
 
-/// An earlier version counts for as long as it was stored.
+/// Returns the earlier versions of windows. Each applies for the time during which it was stored.
 fn replaced(querier: &Querier) -> Result<Vec<Version>, StorageError> {
     let mut versions = Vec::new();
     let mut next_change = HashMap::<Name, Timestamp>::new();
@@ -92,7 +93,8 @@ fn replaced(querier: &Querier) -> Result<Vec<Version>, StorageError> {
         let Some((_, name)) = event.kind.changed_object() else { continue };
         let ended = next_change.insert(name.clone(), event.at);
         let Some(Revision::Object(before, after)) = &event.revision else { continue };
-        // Both are needed: the trail may have lost the creation, and has no details if rscaler has deleted the window with its host.
+        // Use the versions both before and after the change. The trail may have lost the creation, and it has no details if rscaler has
+        // deleted the window with its host.
         for (object, ended) in [(before, Some(event.at)), (after, ended)] {
             if let (Some(object), Some(ended)) = (object, ended) {
                 versions.push(Version { object: Arc::clone(object), counts: object.meta.updated.0..ended.0 });
@@ -102,7 +104,7 @@ fn replaced(querier: &Querier) -> Result<Vec<Version>, StorageError> {
     Ok(versions)
 }
 
-/// The newest first.
+/// Returns the changes of maintenance windows from the audit trail, the newest first.
 fn changes_of_windows(querier: &Querier) -> Result<Vec<Arc<Event>>, StorageError> {
     let mut changes = Vec::new();
     let mut before = None;

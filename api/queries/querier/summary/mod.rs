@@ -1,7 +1,7 @@
-//! Sums up each host in a row of cells: its availability in a period, when its disks will be full, and what it is.
+//! Summarises each host in a row of cells: its availability in a period, when its disks will be full, and facts about its system.
 //!
-//! These are no PromQL, because they depend on more than samples (maintenance windows, when a host existed), and because a month of
-//! a large fleet is quick to read only as rollups. [`timeline`] and [`forecast`] have the arithmetic, and are pure.
+//! These are not computed with PromQL, because they depend on more than samples (maintenance windows, when a host existed), and because a
+//! month of a large fleet is quick to read only as rollups. [`timeline`] and [`forecast`] have the arithmetic, and are pure.
 
 mod availability;
 mod cells;

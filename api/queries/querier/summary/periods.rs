@@ -1,4 +1,4 @@
-//! Sets of moments.
+//! Sets of time ranges.
 
 use std::ops::Range;
 

@@ -1,4 +1,4 @@
-//! Finds the series of hosts, and reads as few of their samples as will do.
+//! Finds the series of hosts, and reads no more of their samples than necessary.
 
 use std::collections::HashMap;
 use std::ops::{ControlFlow, RangeInclusive};
@@ -16,7 +16,7 @@ use crate::select::Selection;
 use crate::{Querier, rollups};
 
 const SERIES_MAX: usize = 500_000;
-/// How often a series is planned if its blocks are merged before they can be read.
+/// Limits how often the read of a series is planned, if its blocks are merged before they can be read.
 const PLANS_MAX: usize = 5;
 const THREADS_MAX: usize = 4;
 const HOSTS_PER_THREAD_MIN: usize = 100;
@@ -30,7 +30,7 @@ pub(super) struct Series {
 pub(super) struct ByHost(HashMap<String, Vec<Series>>);
 
 impl ByHost {
-    /// Finds those that may have samples in `time`.
+    /// Finds the series that may have samples in `time`.
     pub(super) fn select(
         querier: &Querier,
         selector: &str,
@@ -108,7 +108,7 @@ impl<'a> Reader<'a> {
         Reader { querier, scratch: Vec::new(), samples: Samples::default() }
     }
 
-    /// The rollups of up to `width_ms` where there are some, and the finest data elsewhere. Rollups may begin an hour too early.
+    /// Reads rollups of up to `width_ms` where they exist, and the finest data elsewhere. Rollups may begin up to an hour before `time`.
     pub(super) fn read(
         &mut self,
         id: SeriesId,

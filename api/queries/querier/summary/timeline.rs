@@ -1,7 +1,7 @@
-//! Turns the readings of a series `up` into the times in which its host was up or down. Pure.
+//! Turns the readings of a series `up` into the periods in which its host was up or down. The functions here are pure.
 //!
-//! A reading holds until the next one, unless more than two are missing between them. The interval is taken from the readings around
-//! it, because it may have changed, failing readings may come more slowly, and agents don't tell theirs.
+//! A reading is valid until the next one, unless more than two are missing between them. The interval is taken from the surrounding
+//! readings, because it may have changed, failing readings may come more slowly, and agents don't report their interval.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -10,7 +10,7 @@ use rscaler_promql::{Rollup, Samples};
 
 use super::{HOUR_MS, MINUTE_MS};
 
-/// So many readings may be missing before the time counts as unmeasured.
+/// Up to this many readings may be missing before the time counts as unmeasured.
 const MISSING_MAX: i64 = 2;
 /// A longer gap between readings is not taken as their interval, unless their counter has such an interval.
 const STEP_MS_MAX: i64 = 15 * MINUTE_MS;
@@ -20,9 +20,9 @@ const NEAR_MS: i64 = 6 * HOUR_MS;
 /// What a sample says about its host.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Meaning {
-    /// 1 if it has answered, and 0 if not.
+    /// The sample is 1 if the host has answered, and 0 if not.
     Up,
-    /// Any value shows that it runs.
+    /// Any value shows that the host is running.
     SignOfLife,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct Piece {
     ups: i64,
     begins_up: bool,
     ends_up: bool,
-    /// Whether it is known to have no gaps. A rollup does not tell.
+    /// Whether the piece is known to have no gaps. For a rollup, that is unknown.
     is_even: bool,
 }
 
@@ -104,7 +104,7 @@ pub(super) fn pieces(Samples { times, values, rollups }: &Samples, meaning: Mean
     pieces
 }
 
-/// The indexes of rollups that hide when the host was down, or when readings were missing. Finer data may tell.
+/// Returns the indexes of rollups that do not show exactly when the host was down, or when readings were missing. Finer data may show it.
 pub(super) fn ambiguous_ranges(pieces: &[Piece]) -> Vec<RangeInclusive<usize>> {
     let mut steps: Vec<i64> = pieces.iter().filter_map(Piece::step_ms).collect();
     let middle = steps.len() / 2;
@@ -173,7 +173,8 @@ struct Line {
 }
 
 impl Line {
-    /// A rollup tells only how it begins and ends. So the other state, and a gap, are put in its middle.
+    /// Adds a piece. A rollup shows only its first and its last state, so any time in the other state, and any gap, is placed in its
+    /// middle.
     fn add_piece(&mut self, piece: &Piece, step_ms: i64) {
         let end = piece.last_ms + step_ms;
         let length = end - piece.first_ms;

@@ -37,7 +37,7 @@ pub enum SyntaxError {
     /// No variable with this name was declared.
     #[error("there is no variable `{0}`; a label is `$labels.NAME`, and the value `$value`")]
     UnknownVariable(String),
-    /// This word begins like a number, but is none.
+    /// This word begins like a number, but is not a valid number.
     #[error("`{0}` is no number")]
     InvalidNumber(String),
     /// This character may not follow a backslash.
@@ -51,7 +51,7 @@ pub enum SyntaxError {
     Unexpected(String),
 }
 
-/// Why a template has no text for a result. Types have their names in Go.
+/// Why a template can't be expanded for a result. The messages use Go's names for types.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ExpandError {
     #[error("it takes too long")]

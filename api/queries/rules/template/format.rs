@@ -6,7 +6,7 @@ use super::TEXT_BYTES_MAX;
 use super::error::ExpandError;
 use super::value::Value;
 
-/// The greatest width and precision.
+/// The width and the precision of a format may be at most this large.
 const DIGITS_MAX: usize = 1000;
 
 /// A text that refuses to grow beyond the limit.
@@ -25,7 +25,7 @@ impl Write for Bounded {
     }
 }
 
-/// What stands between `%` and the verb.
+/// The part of a format between `%` and the verb.
 struct Spec<'a> {
     flags: &'a str,
     width: usize,
@@ -143,7 +143,7 @@ fn padded(spec: &Spec<'_>, mut text: String, is_number: bool) -> String {
     text
 }
 
-/// As `%g`, with so many significant digits, or with as many as it takes.
+/// Formats a number like Go's `%g`, with `precision` significant digits, or else with as many as the number needs.
 pub(super) fn general(value: f64, precision: Option<usize>) -> String {
     if !value.is_finite() {
         return if value.is_nan() {
@@ -176,7 +176,7 @@ fn go_exponent(text: &str) -> String {
     format!("{digits}e{sign}{exponent:0>2}")
 }
 
-/// As `%q`, which PromQL reads back.
+/// Quotes a text like Go's `%q`. PromQL can parse the result as a string.
 fn quoted(text: &str) -> String {
     format!("\"{}\"", text.chars().map(escaped).collect::<String>())
 }

@@ -134,7 +134,7 @@ fn compares_as(left: &Value, right: &Value, wanted: &[Ordering]) -> Result<bool,
     Ok(left.compare(right)?.is_some_and(|order| wanted.contains(&order)))
 }
 
-/// `None` if the function does not take one text.
+/// Calls a function that takes a single text. Returns `None` if `name` is not such a function.
 fn of_text(name: &str, text: &str) -> Option<Result<Value, ExpandError>> {
     let text = match name {
         "safeHtml" => text.to_string(),

@@ -11,7 +11,7 @@ fn four_digits(value: f64) -> String {
     general(value, Some(4))
 }
 
-/// Moves on to the next prefix as long as `next` has a value for it.
+/// Formats a number with a unit prefix. It advances to the next prefix as long as `next` returns a scaled value.
 fn with_prefix(mut value: f64, prefixes: [&str; 8], next: impl Fn(f64) -> Option<f64>) -> String {
     let mut chosen = "";
     for prefix in prefixes {
@@ -57,7 +57,7 @@ pub(super) fn duration(seconds: f64) -> String {
     }
 }
 
-/// As Go's type prints itself: `1h0m2.5s`.
+/// Formats a duration as Go does, such as `1h0m2.5s`.
 pub(super) fn go_duration(seconds: f64) -> String {
     let sign = if seconds < 0.0 { "-" } else { "" };
     let nanos = (seconds.abs() * 1e9) as u64;

@@ -1,7 +1,7 @@
 //! The templates of Prometheus: Go's `text/template` with further functions.
 //!
-//! No crate fits: they print `<no value>` for a label that is missing, and put no limit on the work or the memory of a template.
-//! `parse` makes a tree, and `run` walks it, with the `functions` and the `format` of Go.
+//! The existing crates are not used, because they print `<no value>` for a missing label, and put no limit on the work or the memory of a
+//! template. `parse` builds a tree, and `run` walks it, with the `functions` and the `format` of Go.
 
 mod error;
 mod format;
@@ -21,7 +21,7 @@ pub use self::error::SyntaxError;
 use self::parse::Node;
 use crate::Context;
 
-/// The longest text that a template, or a function in it, may make.
+/// A template, or a function in it, may produce at most this many bytes.
 const TEXT_BYTES_MAX: usize = 64 << 10;
 /// How deep actions, brackets and calls of templates may be nested.
 const DEPTH_MAX: usize = 32;
@@ -30,18 +30,18 @@ const DEPTH_MAX: usize = 32;
 #[derive(Debug)]
 pub struct Template {
     body: Vec<Node>,
-    /// What it defines with `define`.
+    /// The named templates that this template declares with `define`.
     defined: BTreeMap<String, Vec<Node>>,
 }
 
 impl Template {
     /// # Errors
-    /// What is wrong with it.
+    /// The text is not a valid template.
     pub fn parse(text: &str) -> Result<Template, SyntaxError> {
         parse::template(text)
     }
 
-    /// The text for a result of an expression. If that fails, the text says why.
+    /// Expands the template for a result of an expression. If that fails, the returned text describes the error.
     pub fn expand(&self, context: &Context<'_>, labels: &Labels, value: f64) -> String {
         run::template(self, context, labels, value)
             .unwrap_or_else(|why| format!("<error expanding template: {why}>"))

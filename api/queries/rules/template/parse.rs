@@ -27,7 +27,7 @@ pub(super) enum Block {
 pub(super) struct Pipeline {
     /// The variables that get the result.
     pub(super) variables: Vec<String>,
-    /// Whether they exist already.
+    /// Whether the pipeline assigns to existing variables with `=`, instead of declaring them with `:=`.
     pub(super) assigns: bool,
     pub(super) commands: Vec<Vec<Operand>>,
 }
@@ -165,7 +165,7 @@ impl<'a> Parser<'a> {
         let otherwise = match stop {
             Stop::Nothing => return Err(SyntaxError::MissingEnd),
             Stop::End => Vec::new(),
-            // `else if` shares the `end`.
+            // An `else if` has no `end` of its own, but shares that of the outer block.
             Stop::Else if let Some(next) = self.block_word() => {
                 vec![self.nested(|parser| parser.block(next))?]
             }

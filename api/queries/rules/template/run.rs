@@ -14,7 +14,7 @@ use super::value::Value;
 use super::{DEPTH_MAX, TEXT_BYTES_MAX, Template, functions};
 use crate::Context;
 
-/// The most commands and iterations of loops in one expansion.
+/// One expansion may run at most this many commands and loop iterations.
 const STEPS_MAX: usize = 20_000;
 const QUERIES_MAX: usize = 100;
 
@@ -134,7 +134,7 @@ impl<'a> Run<'a> {
     fn range(&mut self, pipeline: &Pipeline, over: &Value, body: &'a [Node]) -> Result<Flow, ExpandError> {
         for (key, value) in over.entries()? {
             self.step()?;
-            // A single variable gets the value.
+            // If a `range` declares only one variable, that variable gets the value and not the key.
             for (variable, value) in pipeline.variables.iter().rev().zip([value.clone(), key]) {
                 *self.variable(variable)? = value;
             }
@@ -166,7 +166,7 @@ impl<'a> Run<'a> {
         Ok(value)
     }
 
-    /// `piped` is the result of the command before.
+    /// Evaluates one command of a pipeline. `piped` is the result of the previous command.
     fn command(
         &mut self,
         command: &'a [Operand],

@@ -18,7 +18,7 @@ pub(super) enum Value {
     Int(i64),
     Float(f64),
     Text(Rc<str>),
-    /// A missing key gives the empty text.
+    /// A set of labels. Looking up a missing label gives an empty text.
     Labels(Labels),
     /// One result of `query`, with the fields `Labels` and `Value`.
     Sample(Labels, f64),
@@ -27,7 +27,7 @@ pub(super) enum Value {
     /// one.
     Map(Rc<BTreeMap<String, Value>>),
     Time(Timestamp),
-    /// In seconds.
+    /// A duration in seconds.
     Duration(f64),
 }
 
@@ -103,7 +103,7 @@ impl Value {
             (Value::Time(time), "Format", [layout]) => humanize::time_as(*time, layout.text()?).into(),
             (Value::Time(time), "Unix", []) => Value::Int(time.as_second()),
             (Value::Time(time), "UnixMilli", []) => Value::Int(time.as_millisecond()),
-            // All peers must give the same text, whatever their zones.
+            // `Local` is treated as UTC, because all peers must produce the same text, whatever their time zones are.
             (Value::Time(_), "UTC" | "Local", []) => self.clone(),
             (Value::Time(time), "Year" | "Day" | "Hour" | "Minute" | "Second", []) => {
                 let time = time.to_zoned(jiff::tz::TimeZone::UTC);
@@ -170,7 +170,7 @@ impl Value {
     }
 }
 
-/// As `%v`.
+/// Formats the value like Go's `%v`.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

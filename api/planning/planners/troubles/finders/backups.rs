@@ -1,4 +1,4 @@
-//! Whether the control plane could be restored.
+//! Finds the faults that would prevent a restore of the control plane.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::troubles::{Cause, Trouble};
 
 /// A planned backup is late if it is still missing this long after its time.
 const LATE: Duration = Duration::from_secs(2 * 3600);
-/// Without a plan, a backup is too old after this many days. A weekly backup has one day to spare.
+/// Without a backup plan, a backup is too old after this many days. This gives a weekly backup a margin of one day.
 const MANUAL_DAYS_MAX: u32 = 8;
 
 #[derive(Default)]

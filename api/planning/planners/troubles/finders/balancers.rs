@@ -1,4 +1,4 @@
-//! Balancers that don't have the members of their cluster.
+//! Finds the balancers whose list differs from the members of their cluster.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Lost peers, wrong clocks, filling disks, and the faults that peers report of themselves.
+//! Finds lost peers, wrong clocks, filling disks, and the faults that peers report about themselves.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use rscaler_model::{Name, Timestamp};
 
 use crate::troubles::{Cause, Trouble};
 
-/// The most faults in one report of a peer.
+/// One report of a peer has at most this many faults.
 pub const FAULTS_MAX: usize = 200;
 /// A peer repeats the forecast for its disk each day, so an older one no longer holds.
 const FORECAST_AGE_MAX: Duration = Duration::from_secs(25 * 3600);
@@ -18,7 +18,7 @@ pub struct Peer {
     pub name: String,
     pub has_session: bool,
     pub is_drained: bool,
-    /// `None` if the peer's clock agrees with the control plane's.
+    /// How far the peer's clock is ahead of the control plane's. It is `None` if the two agree.
     pub clock_ahead_ms: Option<i64>,
     pub disk: Option<DiskForecast>,
     pub reports: Vec<PeerReport>,

@@ -81,7 +81,7 @@ pub struct MinorityError {
 
 /// Another alert that already reports a failing reading, or its cause.
 pub struct Reported {
-    /// `None` for a built-in trigger.
+    /// The trigger of that alert. It is `None` if the trigger is built in.
     pub trigger: Option<Name>,
     pub is_pending: bool,
 }
@@ -168,7 +168,7 @@ fn fails_only_for_servers(reading: &HostReading) -> bool {
 fn of_server(reading: &HostReading, server: &FailingServer) -> Trouble {
     let FailingServer { name, why, has_grant, reported } = server;
     let cause = Cause::ServerFails { server: name.clone(), why: why.clone(), has_grant: *has_grant };
-    // While the whole reading fails, nothing shows that the server has recovered, or that it has not.
+    // While the whole reading fails, it is unknown whether the server has recovered.
     let is_unknown = !fails_only_for_servers(reading);
     let trouble = Trouble {
         is_inhibited: is_unknown || !reading.is_set_up || reading.is_cordoned,

@@ -1,4 +1,4 @@
-//! Hosts that are out of service, releases that differ, and faults that keep a scaling policy from doing its work.
+//! Finds hosts that are out of service, releases that differ, and faults that keep a scaling policy from doing its work.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::troubles::{Cause, Hosts, Trouble};
 
 /// How long a machine may wait for its provider to make it.
 const ORDER_WAIT_MAX: Duration = Duration::from_secs(30);
-/// How long a machine may wait for anything later, such as its boot.
+/// How long a machine may wait in any later stage, such as its boot.
 const WAIT_MAX: Duration = Duration::from_secs(180);
 
 pub struct Cluster {
@@ -105,7 +105,7 @@ pub struct Machine {
     pub should_serve: bool,
     pub is_cordoned: bool,
     pub is_in_service: bool,
-    /// Whether no sample shows if the machine is busy.
+    /// Whether the machine's load is unknown, because no sample shows if it is busy.
     pub is_load_unknown: bool,
     /// What the machine waits for, and for how long it has done so.
     pub wait: Option<(String, Duration)>,
@@ -117,7 +117,7 @@ pub struct Policy {
     /// Whether a person has fixed the size for a time.
     pub is_held: bool,
     pub warm_up: Duration,
-    /// The bounds that hold now. A schedule may have set them.
+    /// The size limits that apply now. A schedule may have set them.
     pub min: u32,
     pub max: u32,
     /// Whether the policy itself has `min: 0`.
@@ -210,7 +210,7 @@ fn is_inhibited(cluster: &Cluster, cause: &Cause, all: &[Cause]) -> bool {
         {
             true
         }
-        // The trial machine has failed for the same reason as all other hosts.
+        // If all hosts are unhealthy, the launch of the trial machine has failed for the same reason, so it needs no alert of its own.
         Cause::LaunchFails { .. } => {
             all.iter().any(|other| matches!(other, Cause::AllUnhealthy) && !is_inhibited(cluster, other, all))
         }
@@ -258,7 +258,8 @@ fn of_expressions(service: &Service) -> Vec<Cause> {
         causes.push(Cause::PolicyExpressionFails { purpose: *purpose, why: why.clone() });
     }
     for UnmatchedExpression { purpose, metric, is_measured } in &service.unmatched_expressions {
-        // The series of `busy` or `unhealthy` may exist only while there is work or a fault.
+        // `busy` or `unhealthy` is not reported if the hosts are measured, because its series may exist only while there is work or a
+        // fault.
         if service.serving > 0 && (matches!(purpose, Purpose::Rule(_)) || !is_measured) {
             causes.push(Cause::PolicyExpressionUnmatched { purpose: *purpose, metric: metric.clone() });
         }
@@ -365,7 +366,7 @@ fn overdue_wait(machine: &Machine) -> Option<Cause> {
         MachineStage::InService => None,
         MachineStage::Leaving if machine.failures > 0 => Some(Cause::DeletionFails { host, why }),
         MachineStage::Leaving => {
-            // `waited` starts again with each new reason, such as one failed evaluation.
+            // Use the machine's age, because `waited` starts again with each new reason, such as one failed evaluation.
             let is_stuck = machine.age >= WAIT_MAX && machine.is_load_unknown && !machine.is_cordoned;
             is_stuck.then_some(Cause::DeletionWaits { host, why })
         }

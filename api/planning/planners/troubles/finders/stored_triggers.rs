@@ -1,4 +1,4 @@
-//! What the expressions of stored triggers read.
+//! Finds out which series the expressions of stored triggers read.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -11,14 +11,14 @@ use rscaler_promql::{Input, Query};
 use super::readings::{Certificate, DAYS_LEFT};
 use crate::troubles::signals;
 
-/// The metrics in which a probe stores the end of its certificate.
+/// The metrics in which a probe stores when its certificate expires.
 const CERTIFICATE_METRICS: [&str; 2] = [DAYS_LEFT, "probe_ssl_earliest_cert_expiry"];
 
 /// An enabled trigger that is not built in.
 pub struct StoredTrigger {
     pub name: Name,
     object: Arc<Object>,
-    /// Parsed on first use, which most rounds never need.
+    /// The expression is parsed on first use, because most rounds never need its selectors.
     selectors: OnceCell<Vec<Input>>,
 }
 
@@ -51,7 +51,7 @@ impl StoredTrigger {
     }
 }
 
-/// A trigger with receivers that selects the end of this certificate. Its threshold replaces the built-in one.
+/// Finds a trigger that has receivers and reads the expiry of this certificate. Its threshold replaces the built-in one.
 pub(super) fn watching_certificate(triggers: &[StoredTrigger], certificate: &Certificate) -> Option<Name> {
     let watching = triggers.iter().find(|trigger| {
         let Some(spec) = trigger.spec() else { return false };

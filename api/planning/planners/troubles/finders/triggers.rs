@@ -88,7 +88,7 @@ fn of_rules(rules: &[Rule]) -> Vec<Trouble> {
             (_, RuleHealth::Unmatched(selector)) if is_since_edit && rule.has_open_incident => {
                 Cause::UnmatchedSinceEdit { selector: Some(selector) }
             }
-            // A rule for a service that no host runs matches nothing. That is only advice.
+            // An unmatched rule gives only advice, because a rule for a service that no host runs also matches nothing.
             (_, RuleHealth::Unmatched(_)) => {
                 unmatched.push(rule.name.clone());
                 continue;
