@@ -151,7 +151,7 @@ pub enum FleetCommand {
 }
 
 impl FleetCommand {
-    /// Runs it. The future is boxed so that its code is generated in this crate, and not again in the program.
+    /// Runs the command. The future is boxed so that its code is generated in this crate, and not again in the program.
     pub fn run(self, at: Where, format: Format) -> LocalBoxFuture<'static, Done> {
         Box::pin(async move {
             let connect = || connection::open(&at);
@@ -305,7 +305,7 @@ pub enum AdminCommand {
 }
 
 impl AdminCommand {
-    /// Runs it. The future is boxed so that its code is generated in this crate, and not again in the program.
+    /// Runs the command. The future is boxed so that its code is generated in this crate, and not again in the program.
     pub fn run(self, at: Where, format: Format) -> LocalBoxFuture<'static, Done> {
         Box::pin(async move {
             let connect = || connection::open(&at);

@@ -24,23 +24,23 @@ use super::runs::logs;
 
 /// How long a peer may take to answer while somebody waits after pressing Tab.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
-/// The most names that are offered.
+/// Completion offers at most this many names.
 const NAMES_MAX: usize = 2000;
-/// The most runs and tasks that are offered: the newest ones.
+/// Completion offers only this many of the newest runs or tasks.
 const NUMBERS_MAX: usize = 20;
 
-/// If a shell asks how a line of these commands could continue, answers it and ends the process.
+/// If a shell has started this process to complete a command line, this function prints the candidates and ends the process.
 pub fn answer_shell(commands: fn() -> Command) {
     CompleteEnv::with_factory(|| grammar::for_completion(offered(&commands()), &typed_words())).complete();
 }
 
-/// All commands but the hidden ones, which clap would offer if no other command begins with the typed text.
+/// Returns the commands without the hidden ones. clap would offer a hidden command if no other command begins with the typed text.
 fn offered(all: &Command) -> Command {
     let shown = all.get_subcommands().filter(|command| !command.is_hide_set()).cloned();
     Command::new("rscaler").args(all.get_arguments().cloned()).subcommands(shown)
 }
 
-/// The script that lets a shell ask this program.
+/// Returns the script that makes a shell call this program for completions.
 pub fn script(shell: Shell) -> Result<String, Failure> {
     // The script calls the program as it was called now: by its name, or by its absolute path.
     let called = std::env::args_os().next().unwrap_or_default();
@@ -61,7 +61,7 @@ pub(crate) fn names(kind: Kind) -> ArgValueCandidates {
     ArgValueCandidates::new(move || names_of(kind))
 }
 
-/// Offers files, and hosts with a colon.
+/// Offers local files, and the names of hosts followed by a colon.
 pub(crate) fn files_and_nodes() -> ArgValueCompleter {
     ArgValueCompleter::new(|typed: &OsStr| {
         let mut offered = PathCompleter::any().complete(typed);
@@ -116,7 +116,7 @@ fn objects_of(noun: Noun) -> Vec<CompletionCandidate> {
     }
 }
 
-/// The plural of each noun. Its other names are offered only if no plural fits.
+/// Offers the plural of each noun. The other names of a noun are offered only if no plural matches.
 fn names_of_nouns(nouns: impl IntoIterator<Item = Noun>) -> Vec<CompletionCandidate> {
     let mut candidates = Vec::new();
     for noun in nouns {
@@ -205,7 +205,7 @@ fn connect() -> Option<Client> {
     connection::open(&Where::from_arg_matches(&line).ok()?).ok()
 }
 
-/// The words of the line after the program, up to the one that is completed. Shells pass them after `--`.
+/// Returns the words after the program's name, up to the word that is being completed. Shells pass them after `--`.
 fn typed_words() -> Vec<String> {
     // Some shells also pass the words after the cursor.
     let count = std::env::var("_CLAP_COMPLETE_INDEX").ok().and_then(|index| index.parse().ok());

@@ -1,4 +1,5 @@
-//! The client of the API, for the peers that flags, environment and context name; and what its errors mean for the command line.
+//! Creates the API client for the peers that the flags, the environment or the context name, and converts its errors into failures of the
+//! command.
 
 use std::time::Duration;
 
@@ -60,7 +61,7 @@ fn read_certificates(paths: &str) -> Result<Vec<u8>, Failure> {
     Ok(all)
 }
 
-/// Asks the peer whose API is at `url` why it is not ready. `None` if it does not say so itself. The token is not sent.
+/// Asks the peer whose API is at `url` why it is not ready, without sending the token. Returns `None` if the peer gives no reason.
 pub(crate) async fn why_not_ready(at: &Where, url: &str) -> Option<String> {
     let context = Context { api: url.to_string(), token: None, ..at.resolve().ok()? };
     let client = builder(context).ok()?.patience(Duration::ZERO).build().ok()?;

@@ -125,7 +125,7 @@ pub(crate) fn names() -> Vec<String> {
 }
 
 impl Where {
-    /// The context that flags, environment and context file result in.
+    /// Combines the flags, the environment and the context file into the context to use.
     pub fn resolve(&self) -> Result<Context, Failure> {
         let file = read()?;
         // The token of the current context must not be sent to another control plane that `--api` names.
@@ -157,13 +157,13 @@ impl Where {
         self.api().is_some_and(|api| !peers(&api).all(|peer| peers(known_api).any(|known| known == peer)))
     }
 
-    /// The context for a login, still without a token, and the name under which it is to be kept. The name may be new.
+    /// Returns the context for a login, which has no token yet, and the name under which it will be stored. The name may be new.
     pub(crate) fn resolve_for_login(&self, user: &str) -> Result<(String, Context), Failure> {
         let file = read()?;
         let name = file.name_for_login(self.context(), self.api().as_deref(), user)?;
         let mut kept = name.as_ref().and_then(|name| file.contexts.get(name));
-        // If there is no context of this user, one of another user has the URLs and certificates, too. But a new name
-        // that was given without `--api` does not say which control plane is meant.
+        // If this user has no context, the URLs and certificates can be taken from another user's context. That is not possible if a new
+        // context name was given without `--api`, because it is then unknown which control plane is meant.
         let is_plane_known = self.api().is_some() || self.context().is_none();
         if kept.is_none() && is_plane_known {
             kept = file.of_the_same_place(self.api().as_deref());
@@ -187,12 +187,12 @@ impl Where {
         self.flag_or_variable(&self.api, "RSCALER_API")
     }
 
-    /// The certificates that flag or environment name.
+    /// Returns the paths of the CA certificates that the flag or the environment variable gives.
     pub fn ca(&self) -> Option<String> {
         self.flag_or_variable(&self.ca, "RSCALER_CA")
     }
 
-    /// The context that flag or environment name.
+    /// Returns the name of the context that the flag or the environment variable gives.
     pub(crate) fn context(&self) -> Option<String> {
         given(&self.context, "RSCALER_CONTEXT")
     }
@@ -201,7 +201,8 @@ impl Where {
         if self.ignores_variables() { flag.clone() } else { given(flag, variable) }
     }
 
-    /// Whether the variables are for another control plane than that of `--context`.
+    /// Returns whether the environment variables must be ignored, because they are for another control plane than the one that `--context`
+    /// names.
     fn ignores_variables(&self) -> bool {
         let chosen = self.context.as_ref().and_then(|name| read().ok()?.contexts.remove(name));
         self.api.is_none()
@@ -234,9 +235,9 @@ fn is_not_blank(text: &str) -> bool {
 }
 
 impl ContextFile {
-    /// The existing context that a login replaces, if there is one: the named one, else one of the same control plane,
-    /// and of these the current one first. A login never replaces the context of another control plane, and that of
-    /// another user only if it was named.
+    /// Returns the existing context that a login replaces, if there is one. That is the named context, or else a context of the same
+    /// control plane, preferably the current one. A login never replaces the context of another control plane. It replaces another user's
+    /// context only if that context was named.
     fn name_for_login(
         &self,
         named: Option<String>,
@@ -284,7 +285,7 @@ impl ContextFile {
         }
     }
 
-    /// A name that no context has yet: the host of the first peer, if necessary with the user or the port.
+    /// Chooses a name that no context has yet. It is the host name of the first peer, with the user or the port added if necessary.
     fn new_name(&self, api: &str, user: &str) -> String {
         let first = peers(api).next().unwrap_or_default();
         let address = first.split_once("://").map_or(first, |(_, address)| address);

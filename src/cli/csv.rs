@@ -1,4 +1,4 @@
-//! Prints CSV whose texts stay texts in a spreadsheet.
+//! Prints CSV in such a way that a spreadsheet does not interpret text cells as formulas or values.
 
 use rscaler_types::PromqlSeries;
 use serde_json::Value;
@@ -89,8 +89,8 @@ fn row<'a>(time: &'a str, labels: &'a [String], value: &'a str) -> impl Iterator
     [time].into_iter().chain(labels.iter().map(String::as_str)).chain([value])
 }
 
-/// Puts `'` wherever a spreadsheet would begin a formula. Depending on its language it splits at `;` or at tabs, and then
-/// ignores our quotes.
+/// Inserts `'` wherever a spreadsheet would begin a formula. Depending on its locale, a spreadsheet splits cells at `;` or at tabs, and
+/// then ignores our quotes.
 fn as_text(text: &str) -> String {
     text.split_inclusive([';', '\t', '\r', '\n']).map(escape_formula).collect()
 }

@@ -13,7 +13,7 @@ directory of any peer, or that of your own authority. A peer of an earlier relea
 pub enum Failure {
     /// A peer refused the request or could not carry it out. Exit status 3 if the control plane was unavailable, else 1.
     Refused(Box<Problem>),
-    /// The command failed by itself, or the work that it waited for. Exit status 1.
+    /// The command itself failed, or the work that it waited for failed. Exit status 1.
     Failed(String),
     /// The arguments are wrong. Exit status 2.
     Usage(String),
@@ -42,7 +42,7 @@ impl Failure {
         }
     }
 
-    /// Whether no peer answered, or the control plane could not work. A task's own exit status 3 is not meant.
+    /// Returns whether no peer answered, or the control plane was unavailable. A task that itself exits with status 3 does not count.
     pub fn is_unavailable(&self) -> bool {
         self.exit_status() == 3 && !matches!(self, Failure::Status(_))
     }
@@ -157,10 +157,9 @@ impl From<anyhow::Error> for Failure {
     }
 }
 
-/// The result of a command.
 pub type Done = Result<(), Failure>;
 
-/// Does the same with each run, task or session. A refusal of one does not stop the others, but fails the command.
+/// Calls `work` for each run, task or session. If one is refused, the others are still processed, but the command fails.
 pub(crate) async fn for_each(ids: &[u64], work: impl AsyncFn(u64) -> Done) -> Done {
     let mut done = Ok(());
     for id in ids {

@@ -38,7 +38,7 @@ use failure::{Done, Failure};
 pub use fleet::machines::warn_of_disowned_machines;
 pub use objects::explain::{ExplainArgs, explain};
 
-/// Fails if a confirmation is needed and nobody can give it. Long work calls this before it begins.
+/// Fails if a confirmation is needed but the user can't be asked. Commands call this before they begin lengthy work.
 pub fn check_can_ask(yes: bool, what: &str) -> Done {
     if !yes && !std::io::IsTerminal::is_terminal(&std::io::stdin()) {
         return Err(Failure::Usage(format!("{what}: say --yes to do it without being asked")));

@@ -84,7 +84,7 @@ impl<'a, T: Serialize> List<'a, T> {
         List { newest: Some(limit), ..self }
     }
 
-    /// Prints the items that `read` returns, and returns them. With `--watch`, it returns only an error.
+    /// Prints the items that `read` returns, and returns them. With `--watch`, it keeps running and returns only if an error occurs.
     pub(crate) async fn print(
         &self,
         format: Format,

@@ -131,7 +131,7 @@ pub(crate) fn grid(
 fn width() -> Option<u16> {
     let terminal = std::io::stdout().is_terminal();
     let size = terminal.then(|| rustix::termios::tcgetwinsize(std::io::stdout()).ok()).flatten();
-    // A terminal that does not know its size says 0.
+    // A terminal that does not know its size reports a width of 0.
     size.map(|size| size.ws_col).filter(|width| *width > 0)
 }
 
@@ -152,7 +152,7 @@ pub fn field(document: &Value, name: &str) -> String {
     cell(&document[name])
 }
 
-/// At most `max` characters of a text, and a sign if there are more.
+/// Shortens a text to at most `max` characters, and marks it if something was cut off.
 pub fn shortened(text: &str, max: usize) -> String {
     match text.char_indices().nth(max) {
         Some((end, _)) => format!("{}…", &text[..end]),
@@ -205,7 +205,7 @@ fn colour_bytes(text: &str) -> Option<usize> {
     code[end..].starts_with('m').then_some(begin.len() + end + 1)
 }
 
-/// The cell of a moment, in local time with its offset from UTC.
+/// Formats a time for a table, in local time with its offset from UTC.
 pub(crate) fn moment(at: &impl Serialize) -> String {
     let text = cell(at);
     text.parse().map_or(text, local)
@@ -215,7 +215,7 @@ pub(crate) fn local(at: jiff::Timestamp) -> String {
     at.to_zoned(jiff::tz::TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S%:z").to_string()
 }
 
-/// The cell of a moment: how long ago it was.
+/// Formats a time for a table, as how long ago it was.
 pub fn ago(at: &impl Serialize) -> String {
     let at = cell(at).parse::<jiff::Timestamp>();
     at.map_or("-".to_string(), |at| age(jiff::Timestamp::now().duration_since(at).as_secs()))
@@ -241,7 +241,7 @@ pub fn coloured(text: &str, code: u8) -> String {
     }
 }
 
-/// The sentence of an event or a mark. Peers before 0.4.0 send only the message.
+/// Returns the text of an event or a mark, or its message if it has no text. Peers before 0.4.0 send only the message.
 pub(crate) fn text_or_message<'a>(text: &'a str, message: &'a str) -> &'a str {
     if text.is_empty() { message } else { text }
 }

@@ -26,12 +26,12 @@ pub(crate) struct Period {
 }
 
 impl Period {
-    /// The parameter `from` of the API.
+    /// Returns the value for the API's parameter `from`.
     pub(crate) fn start(&self) -> Option<String> {
         self.period.map(|(start, _)| start.to_string()).or(self.since.map(parameter))
     }
 
-    /// The parameter `to`.
+    /// Returns the value for the API's parameter `to`.
     pub(crate) fn end(&self) -> Option<String> {
         self.period.map(|(_, end)| end.to_string()).or(self.until.map(parameter))
     }

@@ -22,10 +22,10 @@ async fn similar_names(client: &Client, kinds: &[Kind], name: &str) -> Option<St
     )
 }
 
-/// The filters of a list that name objects. A name that no object has is no error, because history outlives its objects.
+/// The filters of a list that name objects. An unknown name is not an error, because history is kept after its objects are deleted.
 pub(crate) struct NameFilters<'a> {
     client: &'a Client,
-    /// Each name with the kinds that it may be of. They are taken at the first reading, so that a watch warns only once.
+    /// Each name with the kinds that it may belong to. The first reading empties this list, so that a watch warns only once.
     names: Cell<Vec<(Vec<Kind>, String)>>,
 }
 

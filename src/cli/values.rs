@@ -49,13 +49,13 @@ fn without_kind(kind: Kind, text: &str) -> anyhow::Result<&str> {
     }
 }
 
-/// The text after `run/` or `runs/`, if `noun` is `run` and the text begins so.
+/// Removes the noun's prefix from the text if it is there. For the noun `run`, the prefix is `run/` or `runs/`.
 pub(crate) fn without_noun<'a>(noun: &str, text: &'a str) -> &'a str {
     let after = text.split_once('/').filter(|(word, _)| word.trim_end_matches('s') == noun);
     after.map_or(text, |(_, rest)| rest)
 }
 
-/// Refuses a selector without a condition, which an unset variable of a script gives. It would choose all objects.
+/// Refuses a selector without a condition, because it would select all objects. An unset variable in a script produces such a selector.
 pub(crate) fn check_selector(text: &str) -> anyhow::Result<()> {
     let is_empty = text.parse::<rscaler_model::LabelSelector>().is_ok_and(|selector| selector.0.is_empty());
     ensure!(!is_empty, "--label is empty, and would choose all objects: give labels such as app=web");
@@ -114,7 +114,7 @@ pub(crate) fn expiry(text: &str) -> anyhow::Result<Expiry> {
     read(text, "a duration such as 90d, or a time such as 2026-02-03T04:05:06Z")
 }
 
-/// A time, or how long ago it was. A date stands for its beginning on this machine.
+/// Parses a time, or a duration that means that long ago. A date means the start of that day in this machine's time zone.
 pub(crate) fn past(text: &str) -> anyhow::Result<Expiry> {
     let midnight = Date::strptime("%Y-%m-%d", text).and_then(|date| date.to_zoned(TimeZone::system()));
     let text = midnight.map_or_else(|_| text.to_string(), |midnight| midnight.timestamp().to_string());

@@ -1,7 +1,7 @@
 //! Reads the counters that belong to a whole cluster: queries, and URLs that are the same for all nodes.
 //!
-//! They need no assignment. Each peer works out from the sessions which of them are its own. If two peers disagree for a moment,
-//! both give their samples the same time, and the first ones count.
+//! These counters need no assignment. Each peer computes from the sessions which of them it has to read. If two peers briefly both read a
+//! counter, they give their samples the same time, and the samples that arrive first are kept.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub(super) struct Clusters {
     reader: Arc<Reader>,
     metrics: Arc<Metrics>,
     planner: Planner,
-    /// By counter and cluster.
+    /// The readings that this peer is responsible for, by counter and cluster.
     own: BTreeMap<(Name, Name), Scheduled>,
 }
 
@@ -208,13 +208,13 @@ fn must_report_status(state: &State, counter: &Name, cluster: &Name, fails: bool
 /// When samples go into the log.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Pace {
-    /// Together with others, which saves writes to the disk.
+    /// The samples are written with the next tick, together with others, which saves writes to the disk.
     NextTick,
-    /// Immediately, because something is waiting for the samples.
+    /// The samples are written immediately, because something is waiting for them.
     AtOnce,
 }
 
-/// Returns the quota that is full, if one is.
+/// Stores the samples of a reading. If a quota is full, it returns that quota.
 pub(super) async fn store(
     handle: &Handle,
     metrics: &Metrics,

@@ -10,8 +10,8 @@ use rscaler_state::State;
 use super::plan::Job;
 use super::read_result::{Measured, ReadResult};
 
-/// Looks up the series of `measured`, all of which are at `place`, and returns markers for the other live ones there.
-/// `is_gone` says whether the reading shows that a series which it lacks no longer exists.
+/// Looks up the series of `measured`, all of which are at `place`. Returns staleness markers for the other live series at that place.
+/// `is_gone` says whether the reading proves that a missing series no longer exists.
 pub(super) fn find_series<'a>(
     state: &State,
     job: &Job,
@@ -30,7 +30,7 @@ pub(super) fn find_series<'a>(
         one.id = match key.target().zip(key.label_set()) {
             _ if one.id.is_some() => one.id,
             Some((target, set)) => {
-                // The series of a target follow each other, and share its text.
+                // The series of one target are adjacent and share one string for the target, so comparing pointers is enough.
                 of_target.take_if(|(known, _)| *known != target.as_ptr());
                 of_target.get_or_insert_with(|| (target.as_ptr(), store.target_series(key))).1.id(set)
             }
@@ -56,7 +56,7 @@ pub(super) fn find_series<'a>(
     if all == present {
         return Vec::new();
     }
-    // The reading of an absent service has no series at all, so only the stored `up` dates the reading before it.
+    // The reading of an absent service has no series at all, so only the stored `up` gives the time of the previous reading.
     if is_labelled && present.is_empty() {
         previous =
             all.iter().copied().filter(|id| is_up_series(state, *id)).max_by_key(|id| store.live_at(*id));
@@ -70,7 +70,7 @@ pub(super) fn find_series<'a>(
         }
         let value = match store.live_at(id) {
             Some(at) => {
-                // Samples with their own times get no marker, because the next one may be older than it.
+                // A series whose samples carry their own times gets no marker, because its next sample may be older than the marker.
                 let is_of_reading = at < tick.0
                     && (!is_labelled || (tick.0 - at) % job.interval_ms() == 0 || Some(at) == previous);
                 if !is_of_reading {
@@ -97,7 +97,7 @@ pub(super) struct Completeness {
     whole_jvms: Vec<Name>,
     /// The paths at which a JSON document has `null`.
     nulls: Vec<String>,
-    /// A series that has had a sample since then may only be skipped.
+    /// A series that has had a sample since this time is not considered gone, because the reading may only have skipped it.
     quiet_since_ms: i64,
 }
 

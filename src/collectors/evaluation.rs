@@ -27,7 +27,7 @@ use tracing::Span;
 use crate::clock::Clock;
 use crate::schedule::hash;
 
-/// Each query takes a core, and the peer has other work.
+/// At most this many queries run at once, because each takes a core and the peer has other work.
 const QUERIES_MAX: usize = 3;
 
 /// A kind of work that the peers share out among themselves, and repeat on a schedule.
@@ -98,12 +98,12 @@ pub(super) async fn run<W: ScheduledWork>(
     }
 }
 
-/// Chooses the peer for a piece of work by its name. If a peer comes or goes, only its own work moves.
+/// Chooses the peer for a piece of work by the work's name. If a peer joins or leaves, only the work of that peer moves.
 pub(super) fn responsible_peer(peers: &[PeerId], work: &str) -> Option<PeerId> {
     peers.iter().copied().max_by_key(|peer| hash(&format!("{peer} {work}")))
 }
 
-/// Lets a few queries run at once, and one for each cluster: the admin of one cluster must not hold up the others.
+/// Limits how many queries run at once. Each cluster may run only one, so that the admin of one cluster can't delay the others.
 pub(super) struct QueryPermits {
     all: Arc<Semaphore>,
     by_cluster: Mutex<BTreeMap<Name, Weak<Semaphore>>>,

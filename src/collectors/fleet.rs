@@ -33,16 +33,16 @@ use rscaler_metrics::Metrics;
 
 /// The longest sleep. It bounds the time until a change of the wall clock is noticed.
 const SLEEP_MAX: Duration = Duration::from_millis(500);
-/// Readings begin at most once in each such period of the clock. Those that begin together share their wake-ups, here and in the
-/// kernel. Usual intervals are multiples of it, so a node's readings are delayed by the same time in each round.
+/// Readings are started in batches, at most once in each period of this length. Readings that begin together share their wake-ups, here
+/// and in the kernel. Usual intervals are multiples of this period, so a node's readings are delayed by the same time in each round.
 const BATCH_MS: i64 = 200;
-/// The results of several hosts are collected after this long. They need not wake the loop one by one.
+/// The loop waits this long and then collects the results of several hosts together, so that they don't wake it one by one.
 const COLLECT_AFTER: Duration = Duration::from_millis(50);
 /// A reading that is late by more than this, and by more than half its interval, is skipped.
 const LATE_MAX: Duration = Duration::from_secs(2);
 /// How often the logs of all counters are checked for reports that are not urgent.
 const REVIEW_EVERY: Duration = Duration::from_secs(2);
-/// The shortest time between two such reports of one node.
+/// A node's reports that are not urgent are sent at most this often.
 const NODE_REVIEW_EVERY: Duration = Duration::from_secs(10);
 
 /// The nodes of this peer, and the readings that are running.
@@ -93,12 +93,12 @@ struct Watched {
     cadence: Cadence,
     /// When its next reading is due.
     due_ms: i64,
-    /// Whether that reading runs ahead of the regular schedule.
+    /// Whether the next reading runs ahead of the regular schedule.
     is_early: bool,
     in_flight: bool,
     /// Whether the reading in flight began before an edit of its servers.
     is_outdated: bool,
-    /// Whether the last reading by this peer had no problem. The state learns that a moment later.
+    /// Whether the last reading by this peer had no problem. The replicated state gets this information a moment later.
     has_succeeded: bool,
     priority: ScriptPriority,
     log: CheckLog,
@@ -170,7 +170,7 @@ impl Fleet {
         let mut notices = self.handle.subscribe_to_work();
         let mut session = None;
         loop {
-            // Done in every pass, whatever woke the loop, so that many notices can't delay readings.
+            // The following steps run in every pass, whatever woke the loop, so that a flood of notices can't delay readings.
             self.watch_clock();
             while let Ok((node, ended)) = self.ended.try_recv() {
                 self.take_results(node, ended);
@@ -184,7 +184,7 @@ impl Fleet {
             let has_begun = may_read && self.begin_due();
             self.review();
             let now = self.clock.now();
-            // If the clock was set back, the next batch is not as far away as it seems.
+            // The wait is capped at one batch period, because the clock may have been set back.
             let until_batch = Timestamp(self.next_batch_ms.min(now.0 + BATCH_MS)).since(now);
             let shortest = if may_read { until_batch } else { COLLECT_AFTER };
             let until_next =
@@ -195,7 +195,7 @@ impl Fleet {
                 biased;
                 () = stop.cancelled() => break,
                 changed = self.lease.changed_from(session) => {
-                    // The session changed. Readings of the previous one end here, even if there is a new one already.
+                    // The session has changed. Stop the readings of the previous session, even if there is already a new one.
                     session = changed;
                     self.leave_all();
                     self.replan(session, Dirty { all: true, ..Dirty::default() });
@@ -316,7 +316,7 @@ impl Fleet {
         let is_logged_out =
             node.counters.values().any(|scheduled| scheduled.log.failing().is_some_and(is_of_login));
         if is_logged_out && *selection != Selection::Missed {
-            // A person's request does not wait for the pause after a failed login.
+            // If a person asks for a reading, reconnect at once, even during the pause after a failed login.
             self.reader.pool.reconnect(name.as_str());
         }
         if *selection != Selection::Missed {
@@ -397,7 +397,7 @@ impl Fleet {
         }
     }
 
-    /// Reads a pack at once if what its cluster says about its servers has changed, or one of their passwords.
+    /// Reads a pack at once if the cluster's entries for the pack's servers have changed, or if one of their passwords has.
     fn follow_named_servers(&mut self, edited: &BTreeSet<(Kind, Name)>) {
         if !edited.iter().any(|(kind, _)| matches!(kind, Kind::Cluster | Kind::Secret)) {
             return;
@@ -434,7 +434,7 @@ impl Fleet {
         }
     }
 
-    /// Returns whether anything was due.
+    /// Starts the readings that are due. Returns whether there were any.
     fn begin_due(&mut self) -> bool {
         let now = self.clock.now().as_millis();
         let next_batch_ms = (now.div_euclid(BATCH_MS) + 1) * BATCH_MS;
@@ -446,7 +446,7 @@ impl Fleet {
             let Some(node) = self.nodes.get_mut(&name) else { continue };
             let mut readings = Vec::new();
             for watched in node.counters.values_mut().filter(|watched| watched.due_ms <= now) {
-                // Missed readings are not made up for. Only the latest one may still be in time.
+                // Missed readings are skipped. Only the latest one is made, and only if it is not too late.
                 let is_early = std::mem::take(&mut watched.is_early);
                 let tick = Timestamp(if is_early { now } else { watched.cadence.last_due(now) });
                 self.metrics.checks_overrun.inc_by(watched.cadence.between(watched.due_ms, tick.0));
@@ -606,7 +606,7 @@ fn awaits_first_reading(state: &State, node: &Name, counter: &Name) -> bool {
     )
 }
 
-/// Combines a notice and all notices that wait behind it. `None` if there will be no more notices.
+/// Combines a notice with all notices that are queued behind it. Returns `None` if the channel is closed.
 fn gather(first: Result<Committed, RecvError>, notices: &mut Receiver<Committed>) -> Option<Dirty> {
     let mut dirty = Dirty::default();
     match first {

@@ -17,7 +17,7 @@ use rscaler_jvm::{Fault, FaultKind, Jvms, Readings};
 
 /// How many JVMs a failure's reason lists.
 const NAMED_MAX: usize = 3;
-/// For how many values of one counter on one node the last reading is kept, to compute growth.
+/// At most this many previous values are kept for one counter on one node, to compute their growth.
 const RATES_MAX: usize = 4096;
 
 pub(super) struct JmxReader {
@@ -29,7 +29,7 @@ pub(super) struct JmxReader {
 /// this time, so that the first reading already yields samples.
 const SECOND_READING: Duration = Duration::from_secs(1);
 
-/// The MBean and the attribute that tell one run of a JVM from the next.
+/// This MBean attribute changes when a JVM restarts, so it is used to detect restarts.
 const START_TIME: (&str, &str) = ("java.lang:type=Runtime", "StartTime");
 
 /// The last values of a `rate` counter, keyed by JVM and instance. Its samples are the growth per second.
@@ -40,7 +40,7 @@ pub(super) struct Rates(Mutex<HashMap<(Name, Option<String>), Count>>);
 struct Count {
     value: f64,
     at: Instant,
-    /// When the JVM was started, if it tells that.
+    /// When the JVM was started, if it reports that.
     started: Option<f64>,
 }
 
@@ -49,8 +49,8 @@ impl Rates {
         !self.0.lock().is_empty()
     }
 
-    /// The growth per second since the last reading. `None` for the first reading, and if the count may have begun anew, because
-    /// how much it has grown is then not known.
+    /// Returns the growth per second since the last reading. Returns `None` for the first reading, and if the count may have been reset,
+    /// because the growth is then unknown.
     fn growth(&self, key: (Name, Option<String>), now: Count) -> Option<f64> {
         let mut last = self.0.lock();
         if last.len() >= RATES_MAX && !last.contains_key(&key) {
@@ -96,7 +96,7 @@ impl JmxReader {
         rates: &Rates,
         limit: Duration,
     ) -> ReadResult {
-        // The counter is for a whole cluster, so a JVM without JMX is no failure.
+        // A JVM without JMX is skipped and is not a failure, because the counter applies to a whole cluster.
         let (jvms, others): (Vec<_>, Vec<_>) =
             self.targets.jvms(node).into_iter().partition(|jvm| self.targets.has_jmx(jvm));
         if let ([], [other, ..]) = (jvms.as_slice(), others.as_slice()) {
@@ -119,7 +119,7 @@ impl JmxReader {
             let read = self.jvms.read(jvm, &address, START_TIME.0, (START_TIME.1, ""), limit).await;
             read.ok()?.values.first().map(|reading| reading.value)
         };
-        // Both wait together, so one request reads them.
+        // Await both reads together, so that they are combined into one request.
         let (readings, started) =
             tokio::join!(self.jvms.read(jvm, &address, &counter.mbean, value, limit), started);
         Ok((readings?, started))

@@ -133,7 +133,7 @@ impl Collectors {
         Collectors { handle, lease, fleet, outbox, clusters, rules, policies, witness }
     }
 
-    /// The way to ask these collectors for a reading before it is due.
+    /// Returns a handle through which callers can ask for a reading before it is due.
     pub fn read_requests(&self) -> ReadRequests {
         self.fleet.requests.clone()
     }
@@ -141,7 +141,7 @@ impl Collectors {
     /// Collects until `stop`. Then it starts no more readings, and has two seconds to send the samples that are left.
     pub fn run(self, stop: CancellationToken) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            // Spawned, so that observing a large outage delays no reading.
+            // The witness runs in its own task, so that observing a large outage delays no reading.
             let mut witness = JoinSet::new();
             witness.spawn(self.witness.run());
             let sent = CancellationToken::new();

@@ -1,8 +1,8 @@
-//! Sends samples and reports to the log: those of all nodes together, with the ticks of the clock.
+//! Sends samples and reports to the log. The data of all nodes is batched, and written together with the ticks of the clock.
 //!
-//! A node is in at most one of the entries in flight, so that its samples arrive in order. While the log is slow, entries get
-//! larger, and nodes take turns. If too many samples of a node wait, the oldest are dropped and counted. Before that happens,
-//! [`Backlog::is_high`] makes the collectors skip readings.
+//! A node is in at most one of the entries in flight, so that its samples arrive in order. While the log is slow, entries get larger, and
+//! nodes take turns. If too many samples of a node wait, the oldest are dropped and counted. Before that happens, [`Backlog::is_high`]
+//! makes the collectors skip readings.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
@@ -29,7 +29,7 @@ use super::status::join;
 use rscaler_metrics::Metrics;
 use rscaler_scheduler::tick;
 
-/// So many entries can wait for the same tick, and share its write to the log.
+/// At most this many entries can wait for the same tick, and share its write to the log.
 const IN_FLIGHT_MAX: usize = 6;
 /// How many samples of one node can wait.
 const ROWS_PER_NODE_MAX: usize = 16 * 1024;
@@ -77,7 +77,7 @@ impl Sample {
         Sample::of_counter(counter.as_arc(), tick, measured)
     }
 
-    /// The same for a counter that may be no object.
+    /// Creates a sample from a counter's name, which need not be the name of an object.
     pub(super) fn of_counter(
         counter: &Arc<str>,
         tick: Timestamp,
@@ -93,7 +93,7 @@ impl Sample {
         }
     }
 
-    /// The bytes that its names may take in a command.
+    /// Returns how many bytes the sample's names may take in a command.
     fn key_bytes(&self) -> usize {
         if self.id.is_some() {
             return 0;
@@ -135,19 +135,19 @@ impl Backlog {
 struct Pending {
     epoch: u64,
     rows: VecDeque<Sample>,
-    /// The rows of the largest reading. Two of them always fit, however large.
+    /// The number of rows in the node's largest reading. The queue always has room for two such readings, however large they are.
     largest_reading: usize,
     reports: BTreeMap<Name, CheckReport>,
 }
 
-/// What waits for all nodes. Pure.
+/// The data of all nodes that waits to be sent. This type does no I/O.
 #[derive(Default)]
 struct Queue {
     nodes: HashMap<Name, Pending>,
-    /// Each of `nodes` once, in the order in which they are served.
+    /// Each key of `nodes` appears here once, in the order in which the nodes are served.
     round_robin: VecDeque<Name>,
     rows: u64,
-    /// Samples that were dropped since this was last read.
+    /// How many samples were dropped since this count was last read.
     dropped: u64,
 }
 
@@ -187,7 +187,7 @@ impl Queue {
         });
         self.rows -= pending.rows.len() as u64;
         if pending.epoch != epoch {
-            // Data from another assignment would be refused.
+            // Drop the data from an earlier assignment, because the control plane would refuse it.
             *pending = Pending { epoch, ..Pending::default() };
         }
         change(pending);
@@ -210,7 +210,7 @@ impl Queue {
         batches
     }
 
-    /// A node that has more than fits into an empty entry goes to the end of the line with the rest.
+    /// Takes the data for one entry. If a node has more data than fits into an empty entry, the rest goes to the end of the queue.
     fn take_entry(&mut self, nodes_left: &mut usize, key_bytes_left: &mut usize) -> Batch {
         let mut batch = Batch::new();
         let mut rows = 0;
@@ -325,7 +325,7 @@ impl Outbox {
         }
     }
 
-    /// Gathers samples until shortly before the leader's next write. The last entry was `committed` with an earlier one.
+    /// Gathers samples until shortly before the leader's next write. `committed` is when an earlier write committed the last entry.
     async fn gather(&mut self, committed: Instant) {
         let until = Instant::now() + linger(committed.elapsed(), self.handle.read(tick::write_interval));
         while Instant::now() < until {
@@ -334,7 +334,7 @@ impl Outbox {
         }
     }
 
-    /// Sends what has arrived until now. What arrives meanwhile goes with it only if it takes several writes.
+    /// Sends the data that has arrived so far. Data that arrives meanwhile is included only if the sending takes several writes.
     async fn send_all(&mut self) {
         loop {
             self.receive();
@@ -364,7 +364,7 @@ impl Outbox {
         self.metrics.samples_waiting.set(self.queue.rows);
     }
 
-    /// Returns the batches that have to be sent again.
+    /// Sends the batches, and returns those that have to be sent again.
     async fn send(&mut self, batches: Vec<Batch>) -> Vec<Batch> {
         let handle = self.handle.clone();
         let is_last = self.queue.round_robin.is_empty();
@@ -372,7 +372,7 @@ impl Outbox {
         let mut answers = loop {
             match timeout(RETRY_PAUSE, &mut sent).await {
                 Ok(answers) => break answers,
-                // The channel must not fill up while the log is slow.
+                // Keep receiving while waiting, because the channel must not fill up while the log is slow.
                 Err(_) => self.receive(),
             }
         };
@@ -406,7 +406,8 @@ impl Outbox {
 /// Returns how long to wait before sending the next entry. `since` is the time since the last write.
 fn linger(since: Duration, write_interval: Duration) -> Duration {
     let mut due = write_interval.saturating_sub(tick::LEAD);
-    // Rare writes are regular. An entry that is sent long before one would make later samples miss it.
+    // If the leader writes rarely, it writes at regular times. An entry that is sent long before a write would make later samples miss
+    // that write.
     if write_interval > tick::EVERY {
         due += write_interval.mul_f64(since.saturating_sub(due).div_duration_f64(write_interval).ceil());
     }

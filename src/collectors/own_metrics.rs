@@ -1,6 +1,6 @@
 //! Stores this peer's own metrics, for counters of type `peers`.
 //!
-//! No other peer can read them, so this needs neither an assignment nor a lease. The leader speaks for peers that are down.
+//! No other peer can read them, so this needs neither an assignment nor a lease. The leader stores the readings for peers that are down.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ use super::read_result::{Measured, ReadResult};
 use super::schedule::Cadence;
 use super::{clusters, exporters};
 
-/// The shortest interval of a counter.
+/// The loop polls at this interval, which is the shortest interval that a counter can have.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Stores what `render` returns in the OpenMetrics format. Runs until it is dropped. Cancel safe.
@@ -61,7 +61,7 @@ pub async fn store_own_metrics(
     }
 }
 
-/// The counters whose time has come, each with that time. All peers use the same, so that their series can be compared.
+/// Returns the counters that are due, each with its due time. All peers use the same times, so that their series can be compared.
 fn due(state: &State, since: Timestamp, now: Timestamp) -> Vec<(Name, Counter, Timestamp)> {
     let due = state.objects_of(Kind::Counter).filter_map(|(name, object)| {
         let counter = object

@@ -18,7 +18,7 @@ use super::parse::{self, PatternError};
 pub(super) struct NodePlan {
     /// The assignment's epoch. The control plane refuses samples that were read under another epoch.
     pub(super) epoch: u64,
-    /// Keyed by counter.
+    /// The counters to read on the node, by name.
     pub(super) jobs: BTreeMap<Name, Arc<Job>>,
 }
 
@@ -37,19 +37,19 @@ pub(super) struct Job {
 /// How a counter is read.
 #[derive(Debug)]
 pub(super) enum Work {
-    /// By a script on the node.
+    /// A script of the user runs on the node.
     Ssh(Check),
-    /// From an attribute of each JVM of the node.
+    /// One attribute is read from each JVM of the node.
     Jmx(JmxCounter),
-    /// By our own script.
+    /// rscaler's own script reads the metrics of the Linux host.
     Linux(Box<Linux>),
-    /// From many MBeans of each JVM of the node.
+    /// Many MBeans are read from each JVM of the node.
     Jvm(Box<Jvm>),
-    /// By a script that prints what an exporter would.
+    /// A script prints metrics in the format of an exporter.
     Metrics(Check),
-    /// From a URL.
+    /// A URL is scraped.
     Scrape(Arc<ScrapeCounter>),
-    /// From other series.
+    /// A query computes the values from other series.
     Query(QueryCounter),
 }
 
@@ -88,13 +88,14 @@ impl Job {
         i64::try_from(self.interval.as_millis()).unwrap_or(i64::MAX).max(1)
     }
 
-    /// Whether a peer that takes over a host makes up for a reading that is missing from the log. It does not for series with labels:
-    /// totals that are read late but get the due time give false rates, and a remote store refuses a second value for that time.
+    /// Returns whether a peer that takes over a host may repeat a reading that is missing from the log. It may not for series with labels,
+    /// for two reasons. Totals that are read late but get the due time give false rates, and a remote store refuses a second value for the
+    /// same time.
     pub(super) fn may_be_repeated(&self) -> bool {
         !self.definition.is_labelled()
     }
 
-    /// `None` if peers do not read the counter.
+    /// Creates the job for a counter. Returns `None` if peers do not read this type of counter.
     pub(super) fn new(state: &State, name: &Name, counter: &Counter) -> Option<Job> {
         let work = match &counter.source {
             CounterSource::Ssh(ssh) => {
@@ -109,7 +110,7 @@ impl Job {
             }
             CounterSource::Scrape(scrape) => Work::Scrape(Arc::new((**scrape).clone())),
             CounterSource::Query(query) => Work::Query(query.clone()),
-            // Each of these has its own loop, or none.
+            // These counters are not read by jobs. Each has its own loop, or needs none.
             CounterSource::Push
             | CounterSource::RemoteWrite(_)
             | CounterSource::Peers(_)
@@ -151,7 +152,7 @@ impl Planner {
         let ours = state.assignments().filter(|(_, assignment)| assignment.peer == local);
         let ours: Vec<Name> = ours.map(|(node, _)| node.clone()).collect();
         self.jobs.retain(|name, _| state.counter(name).is_some());
-        // All nodes of a cluster have the same counters, and listing them is expensive.
+        // Cache the counters of each cluster, because all its nodes have the same ones and listing them is expensive.
         let mut by_cluster: BTreeMap<Name, BTreeMap<Name, Arc<Job>>> = BTreeMap::new();
         let mut plans = BTreeMap::new();
         for name in ours {

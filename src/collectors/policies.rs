@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) struct Policies {
     handle: Handle,
     query_permits: Arc<QueryPermits>,
-    /// The expressions of this peer's clusters. Each pass reads them from the state, and uses them up.
+    /// The expressions of the clusters that this peer evaluates. Each pass reads them from the state again, and consumes them.
     planned: BTreeMap<Name, Expressions>,
     last: BTreeMap<Name, LastEvaluation>,
 }
@@ -86,7 +86,7 @@ fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Expressions> {
     let own = state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| {
         let expressions =
             state.expressions_of(cluster).filter(|expressions| !expressions.texts.is_empty())?;
-        // Peers of earlier releases share out policies by their names.
+        // Use the policy's name if there is one, because peers of earlier releases distribute policies by their names.
         let name = state.policy_of(cluster).map_or(cluster, |(policy, _)| policy);
         (responsible_peer(&peers, name.as_str()) == Some(handle.local()))
             .then(|| (cluster.clone(), expressions))
@@ -94,7 +94,7 @@ fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Expressions> {
     own.collect()
 }
 
-/// If this fails, the state notices that its readings are old.
+/// Evaluates a policy and submits the results. A failure is ignored, because the state notices that the policy's readings are old.
 #[instrument(name = "evaluation", level = "error", skip_all, fields(%cluster))]
 async fn evaluate(
     handle: Handle,

@@ -22,11 +22,11 @@ use super::parse::INSTANCES_MAX;
 use super::plan::Job;
 use super::read_result::Measured;
 
-/// The most results for one cluster.
+/// A query may have at most this many results for one cluster.
 const RESULTS_MAX: usize = 50_000;
-/// The most results without a node. Triggers look at them for each node.
+/// A query may have at most this many results without a node, because triggers check them for each node.
 const OF_CLUSTER_MAX: usize = 250;
-/// The longest that a query may take, whatever its counter says. Others wait meanwhile.
+/// A query may take at most this long, whatever its counter's timeout is, because other queries wait meanwhile.
 const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 /// For how many intervals the end marker of a series is repeated, because a single reading may be lost.
 const ENDED_FOR: u32 = 5;
@@ -58,13 +58,13 @@ pub(super) struct Results {
     values: BTreeMap<Key, f64>,
     /// Whether the query has succeeded, and all its results are here.
     is_whole: bool,
-    /// The series with alerts that it lacks only because their sources were not read.
+    /// The series that have alerts, and that are missing from the results only because their sources were not read.
     unmeasured: BTreeSet<SeriesId>,
-    /// What was wrong with some of them.
+    /// What was wrong with some of the results.
     pub(super) warning: Option<String>,
-    /// How many were NaN, which ordinary samples can't be.
+    /// How many results were NaN, which ordinary samples can't store.
     pub(super) not_numbers: usize,
-    /// A metric of which a selector has found no series.
+    /// The name of a metric for which a selector has found no series.
     pub(super) unmatched: Option<String>,
 }
 
@@ -95,7 +95,7 @@ impl Results {
         for some in all.chunks_mut(AT_ONCE) {
             handle.read(|state| {
                 for (place, measured) in some {
-                    // A query has no result for a host that is down, and its alerts must not end for that.
+                    // A query has no result for a host that is down, but that must not end the host's alerts.
                     let is_down =
                         measured.is_empty() && Name::new(place).is_ok_and(|node| !state.is_reached(&node));
                     let is_whole = is_whole && !is_down;
@@ -110,7 +110,7 @@ impl Results {
     }
 }
 
-/// Blocks for at most the counter's timeout.
+/// Evaluates the query. This blocks for at most the counter's timeout.
 pub(super) fn evaluate(
     handle: &Handle,
     job: &Job,
@@ -149,7 +149,7 @@ pub(super) fn evaluate(
             let Some(place) = place else { continue };
             let count = counts.entry(Arc::clone(&place)).or_default();
             *count += 1;
-            // An infinite value must still exceed every threshold.
+            // Clamp an infinite value instead of dropping it, so that it still exceeds every threshold.
             let value = value.clamp(-VALUE_MAX, VALUE_MAX);
             let count_max = if cluster_of_place(&place).is_some() { OF_CLUSTER_MAX } else { INSTANCES_MAX };
             if value.is_nan() {
@@ -187,7 +187,7 @@ fn hold_back_unmeasured(
         return Ok(());
     }
     let Ok(query) = Query::parse(&counter.query) else { return Ok(()) };
-    // A sample may have come since the evaluation.
+    // Allow some lag, because a sample may have arrived since the evaluation.
     let lag_ms = job.interval_ms().max(job.timeout.as_millis() as i64);
     let found = querier.find_unmeasured(&query.inputs(), (tick.0, lag_ms), &vanished)?;
     results.unmeasured = ids.into_iter().zip(found).filter_map(|(id, missing)| missing.map(|_| id)).collect();
@@ -204,7 +204,8 @@ fn key_of(key: &SeriesKey) -> Key {
     (Arc::clone(&key.node), key.jvm.clone(), key.instance.clone())
 }
 
-/// The series of the counter whose alerts would end: they are not among `values`, or have a good one. Of their labels only the node is still known.
+/// Returns the counter's series whose alerts would end, because they are missing from `values` or have a healthy value there. Of their
+/// labels, only the node is still known.
 fn lost_alerts(
     handle: &Handle,
     job: &Job,
@@ -235,7 +236,7 @@ fn lost_alert(state: &State, id: SeriesId, values: &BTreeMap<Key, f64>) -> Optio
     is_lost.then_some((id, Vanished { labels: Labels::new(node), seen_ms: state.series().latest(id)?.0 }))
 }
 
-/// The nodes of a cluster and its own place, in ascending order.
+/// Returns the places of a cluster's nodes and of the cluster itself, in ascending order.
 fn places(handle: &Handle, cluster: &Name) -> Vec<Arc<str>> {
     let mut places: Vec<Arc<str>> =
         handle.read(|state| state.nodes_of(cluster).map(|node| Arc::clone(node.as_arc())).collect());
@@ -263,7 +264,7 @@ fn fill_in(
             value == default && tick.since(Timestamp(at)) <= job.interval * ENDED_FOR
         })
     {
-        // It gets no more samples now, and must not keep a trigger firing.
+        // End this series, because it gets no more samples now and must not keep a trigger firing.
         values.entry((Arc::clone(&own), None, None)).or_insert(STALE);
     }
     for some in places(handle, cluster).chunks(AT_ONCE) {

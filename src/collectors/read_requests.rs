@@ -14,7 +14,7 @@ pub(super) type Request = (Name, Selection);
 pub(super) enum Selection {
     All,
     One(Name),
-    /// Those that may have failed only because the host was not reached.
+    /// The counters that may have failed only because the host was unreachable.
     Missed,
 }
 

@@ -12,14 +12,14 @@ use rscaler_ssh::refusals::NextTry;
 /// One value of a reading.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(super) struct Measured {
-    /// The labels of its target. A plain series has at most one, `jvm`, and this is its value.
+    /// The labels of the value's target. A plain series has at most one, `jvm`, and this field then holds that label's value.
     pub(super) target_labels: Option<Arc<str>>,
-    /// Its metric and its other labels. A plain series has at most one, `instance`, and this is its value.
+    /// The metric and the other labels. A plain series has at most one, `instance`, and this field then holds that label's value.
     pub(super) own_labels: Option<Arc<str>>,
     pub(super) value: f64,
-    /// Its time, if the exporter gives one.
+    /// The time of the value, if the exporter gives one.
     pub(super) at: Option<i64>,
-    /// Its series, if that was looked up and exists. The labels may then be missing.
+    /// The id of the series, if it was looked up and exists. The labels may then be missing.
     pub(super) id: Option<SeriesId>,
 }
 
@@ -50,13 +50,13 @@ pub(super) struct ReadResult {
     pub(super) warning: Option<String>,
     /// Whether the warning means that something is not monitored, or that a probe has failed.
     pub(super) is_incomplete: bool,
-    /// Whether the script says that the host does not have what it reads.
+    /// Whether the script reports that the service it reads does not exist on the host.
     pub(super) is_absent: bool,
     /// What the script printed, if it ran. Secrets are removed.
     pub(super) output: Option<CheckOutput>,
-    /// Values that are stored also if the reading has failed: `up` and the like, and the ends of series.
+    /// Values that are stored even if the reading has failed, such as `up` and the end markers of series.
     pub(super) report: Vec<Measured>,
-    /// The paths at which its JSON has `null`: values that exist, and were not measured.
+    /// The paths at which the JSON output has `null`. These values exist, but were not measured.
     pub(super) nulls: Vec<String>,
     /// The JVMs that were read completely, even if others have failed.
     pub(super) whole_jvms: Vec<Name>,
@@ -86,7 +86,7 @@ impl ReadResult {
         ReadResult::new(Err(failure), None)
     }
 
-    /// Why it has failed, or what was wrong with a part.
+    /// Returns why the reading has failed, or what was wrong with a part of it.
     pub(super) fn problem(&self) -> Option<&str> {
         self.result.as_ref().err().map(|failure| failure.reason.as_str()).or(self.warning.as_deref())
     }

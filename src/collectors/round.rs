@@ -1,7 +1,7 @@
 //! Reads the counters of one node that are due together.
 //!
-//! Scripts run one after the other, so that they need only one shell on the node and do not disturb each other's measurements.
-//! But each has a latest time to begin. If the script before it is slow, it runs beside that one.
+//! Scripts run one after the other, so that they need only one shell on the node and do not disturb each other's measurements. But each
+//! script has a deadline for its start. If the script before it is still running then, the two run in parallel.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ pub(super) struct Earlier {
     pub(super) rates: Rates,
     pub(super) cpu_times: Mutex<CpuTimes>,
     pub(super) process_times: Mutex<ProcessTimes>,
-    /// `None` until it is restored from the stored series, and while a reading has it.
+    /// The history of a `linux` counter. It is `None` until it is restored from the stored series, and while a reading is using it.
     pub(super) history: Mutex<Option<Box<History>>>,
     pub(super) runtimes: Runtimes,
     pub(super) script_run: SingleRun,
@@ -76,7 +76,7 @@ impl ScriptPriority {
 /// A reading that has ended.
 pub(super) struct Ended {
     pub(super) due: Due,
-    /// `None` if the peer is shutting down.
+    /// The result of the reading, or `None` if the peer is shutting down.
     pub(super) outcome: Option<ReadResult>,
     pub(super) duration: Duration,
 }
@@ -93,7 +93,7 @@ pub(super) struct Round {
 }
 
 impl Round {
-    /// Cancel safe: if the future is dropped, the scripts are killed.
+    /// Makes the readings and sends their results. Cancel safe: if the future is dropped, the scripts are killed.
     pub(super) async fn run(self, reader: &Reader, metrics: &Metrics, results: &Results) {
         let visit = &Visit::new(reader, &self.node, &self.permits);
         let read = |due: Due| {
@@ -102,7 +102,7 @@ impl Round {
         };
         let (mut scripts, others): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);
         scripts.sort_by_key(|due| due.priority);
-        // These begin together, so that one request to a JVM reads them all.
+        // The readings that are not scripts begin together, so that one request to a JVM reads them all.
         let mut running: FuturesUnordered<_> = others.into_iter().map(|due| Box::pin(read(due))).collect();
         let shortest = scripts.iter().map(|due| due.job.interval).min().unwrap_or_default();
         let share =

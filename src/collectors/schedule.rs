@@ -19,7 +19,7 @@ const FIRST_SPREAD_MS: i64 = 5_000;
 /// How long a script is paused after it has reported that its service is absent from the host.
 const ABSENT_MS: i64 = 300_000;
 
-/// From this interval on, hosts are read at whole seconds.
+/// If the interval is at least this long, hosts are read at whole seconds.
 const WHOLE_SECONDS_FROM_MS: i64 = 15_000;
 
 /// When the counters of one interval are due on one node.
@@ -58,13 +58,13 @@ impl Cadence {
         self.last_due(now_ms) + self.interval_ms
     }
 
-    /// The reading after one that has found nothing to read.
+    /// Returns when the next reading is due, after a reading has found that its service is absent.
     pub(super) fn due_after_absent(&self, tick_ms: i64) -> i64 {
         self.last_due(tick_ms + ABSENT_MS).max(self.next_due(tick_ms))
     }
 
-    /// The first reading by a peer that has just taken over the node. `newest` is the time of the counter's last sample. If the
-    /// latest due reading is missing, it is made now.
+    /// Returns when the first reading is due on a peer that has just taken over the node. `newest` is the time of the counter's last
+    /// sample. If the latest due reading is missing, it is made now.
     pub(super) fn first_due(&self, now_ms: i64, newest: Option<i64>) -> i64 {
         let last = self.last_due(now_ms);
         if newest.is_some_and(|newest| newest <= last - self.step_ms()) {

@@ -16,7 +16,7 @@ pub(super) fn host_reading(handle: &Handle, host: &Name, counter: &Name) -> Span
     }
     let cluster = handle.read(|state| state.node(host).map(|node| node.cluster.clone()));
     let cluster = cluster.as_ref().map(Name::as_str);
-    // `node` is the released name of `host`, and users' filters may have it.
+    // The host is logged as both `node` and `host`, because earlier releases used `node` and users' filters may rely on it.
     error_span!("reading", node = %host, %counter, host = host.as_str(), cluster)
 }
 

@@ -101,7 +101,7 @@ impl<'a> Visit<'a> {
                 ),
             }
         };
-        // In case a step ignores its own time limit.
+        // This outer timeout applies if a step ignores its own time limit.
         let longest = job.timeout * 3 + Duration::from_secs(10);
         timeout(longest, read).await.unwrap_or_else(|_| {
             let reason = format!("the reading had no result after {longest:?}");
@@ -151,7 +151,7 @@ impl<'a> Visit<'a> {
         self.target().as_ref().map(|(_, secrets)| secrets.clone()).unwrap_or_default()
     }
 
-    /// The node's connection. Here and below, `Err(None)` means that the peer is shutting down.
+    /// Returns the connection to the node. In this method and the following ones, `Err(None)` means that the peer is shutting down.
     pub(super) async fn connection(&self, job: &Job) -> Result<Connection, Option<Failure>> {
         let (endpoint, _) = self.target().as_ref().map_err(Failure::clone)?;
         let dial = self.reader.pool.connection(self.node.as_str(), endpoint, Urgency::Background);
@@ -222,7 +222,7 @@ impl<'a> Visit<'a> {
     /// The text of a counter's script.
     pub(super) fn script(&self, check: &Check) -> Result<String, Failure> {
         check.form().map_err(misconfigured)?;
-        // Nothing to hide: validation refuses a secret as a script.
+        // No secret has to be masked here, because validation refuses a secret as a script.
         rscaler_inventory::text(&self.reader.handle, &check.script, |_| ()).map_err(misconfigured)
     }
 
@@ -259,10 +259,10 @@ pub(super) fn not_run(error: Error) -> Option<Failure> {
     }
 }
 
-/// What a script gets for one run.
+/// The variables that a script gets for one run.
 #[derive(Clone, Default)]
 pub(super) struct Variables {
-    /// Assignments in the shell's language.
+    /// The assignments of the variables, as shell code.
     pub(super) code: String,
     pub(super) has_secret: bool,
     first_name: Option<&'static str>,
@@ -313,7 +313,7 @@ pub(super) fn unreachable(error: &Error) -> Option<Failure> {
     Some(Failure::new(kind, error.to_string()))
 }
 
-/// What people see of a script's output.
+/// Returns the part of a script's output that is shown to users.
 pub(super) fn shown(
     output: &rscaler_ssh::CheckOutput,
     tick: Timestamp,
@@ -416,7 +416,7 @@ fn warning(warnings: &Warnings) -> Option<String> {
     })
 }
 
-/// The end of a reason that quotes stderr.
+/// Returns the quote from stderr that is appended to the reason of a failure.
 pub(super) fn quote(stderr: &[u8], secrets: &mut Secrets) -> String {
     first_line(stderr, secrets).map(|line| format!("; on stderr: {line}")).unwrap_or_default()
 }

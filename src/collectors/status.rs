@@ -21,10 +21,10 @@ const LARGE_OUTPUT_BYTES: usize = 512;
 /// Every counter is reported at least this often.
 const REFRESH_EVERY: Duration = Duration::from_secs(60);
 
-/// How many reports a peer sends in a second about counters that work, at most. Each costs as much as several samples.
+/// A peer sends at most this many reports per second about counters that work, because each report costs as much as several samples.
 const HEALTHY_REPORTS_PER_SECOND_MAX: u32 = 50;
 
-/// The least time between two reports about a counter that works, if this peer reads that many counters.
+/// Returns the minimum time between two reports about a working counter, given how many counters this peer reads.
 pub(super) fn healthy_report_pause(counters: usize) -> Duration {
     Duration::from_secs(counters as u64) / HEALTHY_REPORTS_PER_SECOND_MAX
 }
@@ -36,17 +36,17 @@ pub(super) struct CheckLog {
     reported: Option<(Moment, Option<(FailureKind, String)>)>,
     /// The last output in a report.
     reported_output: Option<(Moment, CheckOutput)>,
-    /// Whether that output is the first with its exit code. The next report repeats it, because one report may be lost.
+    /// Whether the reported output is the first one with its exit code. If so, the next report repeats it, because one report may be lost.
     is_exit_code_new: bool,
     /// The last result, until it is reported.
     unreported: Option<Seen>,
     /// Failures since the last report.
     failures: u32,
-    /// Whether the last two reports were of successes. If there was only one, it may have been lost.
+    /// Whether the last two reports were both successes. Two are needed because a single report may have been lost.
     is_settled: bool,
     /// Whether the last reading gave samples, which then show that the node is being read.
     has_samples: bool,
-    /// Whether the last reading has found nothing to read, and whether the last reported one has.
+    /// Whether the last reading found its service absent. The next field says the same of the last reading that was reported.
     is_absent: bool,
     is_reported_absent: bool,
 }
@@ -65,7 +65,7 @@ struct Seen {
 pub(super) enum Urgency {
     /// There is nothing to report.
     None,
-    /// With the next report of this node.
+    /// The report is sent with the node's next batch of reports.
     Due,
     Now,
 }

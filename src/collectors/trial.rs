@@ -22,10 +22,10 @@ use super::{clusters, exporters};
 
 /// How long a trial may take, so that the person who waits for it gets an answer.
 const TIMEOUT: Duration = Duration::from_secs(28);
-/// The most bytes of the series in an answer.
+/// The series in an answer take at most this many bytes.
 const SHOWN_BYTES_MAX: usize = 512 << 10;
 
-/// Tries counters.
+/// Reads counters once on request, without storing the results.
 pub struct Trials(Reader);
 
 impl Trials {
@@ -88,7 +88,7 @@ impl Trials {
         })
     }
 
-    /// Returns the values with their places, and notes the rest in `trial`.
+    /// Reads the counter, and returns the values with their places. All other results are recorded in `trial`.
     async fn read(&self, job: &Arc<Job>, trial: &mut CounterTrial) -> Option<Vec<(Arc<str>, Measured)>> {
         let reader = &self.0;
         let now = wall_clock();

@@ -1,4 +1,4 @@
-//! Tries the hosts and sites whose readings fail, and reports this peer's opinions. The rules are in
+//! Tries to reach the hosts and sites whose readings fail, and reports this peer's opinions. The rules are in
 //! [`rscaler_planners::opinions`]. An attempt stores no samples, and runs no script of a counter.
 
 use std::collections::BTreeMap;
@@ -34,9 +34,10 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const REST_FACTOR: u32 = 20;
 /// How many routes are observed under one lock of the state.
 const OBSERVED_AT_ONCE: usize = 200;
-/// Half of the pool's concurrent dials. The other half stays free for readings and commands.
+/// At most this many attempts run at once. This is half of the pool's concurrent dials, so the other half stays free for readings and
+/// commands.
 const ATTEMPTS_MAX: usize = 32;
-/// Cross-checks that get no answer must leave room for the attempts on which an alert depends.
+/// At most this many cross-checks run at once, so that those without an answer leave room for the attempts on which an alert depends.
 const CROSS_CHECKS_MAX: usize = 8;
 const PAUSE_MIN: Duration = Duration::from_secs(10);
 const PAUSE_AFTER_FAILURE_MAX: Duration = Duration::from_secs(60);
@@ -121,7 +122,7 @@ impl Witness {
                         Err(error) => error!(%error, "a second attempt at a reading panicked"),
                     },
                 }
-                // These opinions may prevent a message that is about to be sent.
+                // Report as soon as all attempts have ended, because these opinions may prevent a message that is about to be sent.
                 if self.attempts.is_empty() && due.is_empty() {
                     report(&self.reader.handle, &std::mem::take(&mut self.unsent)).await;
                 }
@@ -132,7 +133,7 @@ impl Witness {
     }
 
     fn replan(&mut self) {
-        // Without a session, this peer may try nothing, and would withdraw opinions that still hold.
+        // Do nothing without a session. This peer may not try anything then, and would withdraw opinions that still hold.
         let handle = &self.reader.handle;
         let local = handle.local();
         if handle.read(|state| state.session(local).is_none()) {
@@ -286,7 +287,7 @@ async fn try_login(reader: &Reader, host: &Name) -> Option<Answer> {
         if !runs_scripts {
             return Ok::<_, Error>(true);
         }
-        // A kept connection may be dead, and a broken host may accept logins but no sessions.
+        // Run a command too, because a pooled connection may be dead, and a broken host may accept logins but no sessions.
         match connection.run_check("true", COMMAND_TIMEOUT, CheckLimits::default()).await {
             Ok(output) => Ok(matches!(output.end, CheckEnd::Exited(_))),
             Err(Error::Timeout { .. }) => Ok(false),

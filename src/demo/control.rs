@@ -33,7 +33,7 @@ pub(super) enum Request {
     /// Change the load of a host.
     Load {
         host: String,
-        /// 0.0 to 1.0.
+        /// The load per core, from 0.0 to 1.0.
         level: f64,
     },
     /// Restart a peer that has ended.
@@ -62,7 +62,6 @@ pub(super) enum Answer {
     Machines(Vec<machines::Described>),
 }
 
-/// The state of a demo.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Status {
     pub dir: PathBuf,
@@ -127,10 +126,9 @@ impl fmt::Display for Status {
     }
 }
 
-/// A request and the sender for its answer.
+/// A request, together with the channel on which its answer is sent.
 pub(super) struct Asked {
     pub(super) request: Request,
-    /// Sends the answer.
     pub(super) answer: oneshot::Sender<Answer>,
 }
 

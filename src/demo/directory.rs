@@ -1,4 +1,4 @@
-//! The demo's directory. Only one demo uses it at a time, and it contains what the next start needs.
+//! The demo's directory. Only one demo uses it at a time, and it contains the data that the next start needs.
 
 use std::fs::{self, File, TryLockError};
 use std::io::ErrorKind;
@@ -27,7 +27,7 @@ const VERSION: u32 = 1;
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Record {
     version: u32,
-    /// Whether the control plane was ever complete. If not, the next start creates a new one.
+    /// Whether the setup of the control plane was ever completed. If not, the next start creates a new one.
     pub(super) complete: bool,
     /// The peers. They keep their addresses, because the other peers remember these.
     pub(super) peers: Vec<PeerRecord>,
@@ -42,7 +42,7 @@ pub(super) struct Record {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Machine {
     pub(crate) id: String,
-    /// The token of its order.
+    /// The token that identifies the order for this machine.
     pub(crate) token: String,
     /// The node that it is for, which is also the name of the host.
     pub(crate) node: String,
@@ -65,7 +65,7 @@ pub(super) struct PeerRecord {
 pub(super) struct Directory {
     path: PathBuf,
     temporary: Option<TempDir>,
-    // Never read: it only holds the lock.
+    // This field is never read. It only keeps the directory locked.
     _lock: File,
 }
 

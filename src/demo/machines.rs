@@ -24,15 +24,15 @@ const IDLE: f64 = 0.03;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Order {
-    /// Start a host for this node. If one was started with the same token, it is the answer.
+    /// Start a host for this node. If a host was already started with the same token, that host is returned instead.
     Launch {
         node: String,
         /// Identifies the order.
         token: String,
     },
-    /// The machine with this id or token.
+    /// Find the machine with this id or token.
     Find(String),
-    /// Whether the machine with this id gets traffic.
+    /// Set whether the machine with this id gets traffic.
     Serve(String, bool),
     /// Delete the machine with this id.
     Terminate(String),
@@ -93,7 +93,7 @@ impl Machines {
         let share = traffic(self.begun.elapsed().as_secs_f64()) / serving.max(1) as f64;
         for machine in &self.all {
             let load = if machine.serves { share.clamp(IDLE, 1.0) } else { IDLE };
-            // The directory of the demo may have been deleted. The hosts report that.
+            // Ignore an error, which means that the demo's directory may have been deleted. The hosts report that themselves.
             let _ = fleet.set_load(&machine.node, load);
         }
     }

@@ -34,15 +34,15 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 /// How to start a peer.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Start<'a> {
-    /// As the first peer of a new control plane.
+    /// Start it as the first peer of a new control plane.
     Bootstrap,
-    /// As a new peer of an existing control plane.
+    /// Start it as a new peer of an existing control plane.
     Join {
         /// The address of an existing peer.
         at: SocketAddr,
         token: &'a str,
     },
-    /// With the data in its directory.
+    /// Restart it with the data in its directory.
     Again,
 }
 
@@ -64,7 +64,7 @@ pub(super) struct Peer {
 struct Running {
     child: Child,
     pid: u32,
-    // Kept separately, because waiting for the child would close its stdin.
+    // The child's stdin is kept separately, because waiting for the child would close it.
     stdin: Option<ChildStdin>,
 }
 
@@ -84,7 +84,7 @@ impl Peer {
 #[derive(Debug)]
 pub(super) struct Peers {
     program: PathBuf,
-    /// Where the demo takes requests.
+    /// The path of the socket on which the demo accepts requests.
     demo: PathBuf,
     peers: Vec<Peer>,
 }
@@ -166,7 +166,7 @@ impl Peers {
         (index, status)
     }
 
-    /// Whether a peer has ended. Does not wait.
+    /// Returns the exit status of a peer if it has ended, without waiting.
     pub(super) fn has_ended(&mut self, index: usize) -> Option<ExitStatus> {
         let status = self.peers.get_mut(index)?.running.as_mut()?.child.try_wait().ok()??;
         self.note_end(index, status);

@@ -133,7 +133,7 @@ impl Drop for Listed {
     fn drop(&mut self) {
         remove_pair(&self.socket);
         if let Some(place) = self.socket.parent() {
-            // This fails if other demos are listed there.
+            // Remove the directory if it is empty. This fails harmlessly if other demos are listed there.
             let _ = fs::remove_dir(place);
         }
     }

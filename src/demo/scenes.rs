@@ -1,4 +1,4 @@
-//! What happens in a new demo without a command: a good release, a bad one, and an incident. The shop's traffic is in `machines.rs`.
+//! The scenes that a new demo plays by itself: a good release, a bad one, and an incident. The shop's traffic is in `machines.rs`.
 
 use std::collections::VecDeque;
 use std::future::pending;
@@ -12,8 +12,8 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::hosts::{BAD_VERSION, Fleet};
 use super::seed::RELEASE;
 
-/// The scenes, with their seconds since the start. The incident comes late, so that its graph shows the calm before it.
-/// The bad release waits for the good one, to which it then rolls back.
+/// The scenes, each with its time in seconds since the start. The incident comes late, so that its graph shows normal values before it.
+/// The bad release comes after the good one, so that it can roll back to that version.
 const SCRIPT: [(u64, Scene); 3] =
     [(2, Scene::Release("1.0")), (20, Scene::Release(BAD_VERSION)), (45, Scene::Overload)];
 /// How long the request that starts a release may take. The demo answers no other request meanwhile.
@@ -52,7 +52,7 @@ impl Scenes {
 }
 
 impl Scene {
-    /// Returns a line for the user. `host` is the one that gets the overload.
+    /// Starts the scene, and returns a line for the user. `host` is the host that gets overloaded.
     pub(super) async fn begin(self, client: &Client, fleet: &Fleet, host: &str) -> anyhow::Result<String> {
         match self {
             Scene::Release(version) => {

@@ -42,8 +42,8 @@ pub(super) fn all(key: &PrivateKey, hosts: &[SimulatedHost]) -> anyhow::Result<S
     Ok([yaml(&secret)?, FIXED.to_owned(), yaml(&trigger()?)?, nodes(hosts)?].join("---\n"))
 }
 
-/// The shipped trigger, with shorter times and a repair. Its evidence step is replaced, because it would list the programs of the real
-/// machine.
+/// Returns the shipped trigger, with shorter times and a repair step. Its evidence step is replaced, because it would list the programs of
+/// the real machine.
 fn trigger() -> anyhow::Result<Value> {
     let shipped = packs::LINUX.members().iter().find(|member| member.name() == TRIGGER);
     let mut trigger = shipped.context("the pack `linux` lacks the demo's trigger")?.document.clone();

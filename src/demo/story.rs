@@ -43,7 +43,7 @@ pub(super) struct Story {
 }
 
 impl Story {
-    /// Describes the news in a view, oldest first. The first view has no news about the leader and the samples.
+    /// Describes what has changed in a view, oldest first. For the first view, nothing is reported about the leader and the samples.
     pub(super) fn describe_changes(&mut self, view: &View) -> Vec<Line> {
         self.names = view.peers.iter().map(|peer| (peer.id, peer.name.clone())).collect();
         self.alive = view.peers.iter().filter(|peer| peer.alive).map(|peer| peer.name.clone()).collect();

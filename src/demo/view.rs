@@ -16,7 +16,7 @@ const VIEW_TIMEOUT: Duration = Duration::from_secs(4);
 const TIMEOUT: Duration = Duration::from_millis(100);
 /// The maximum number of series, and of new events, that are read for a view.
 const ITEMS_MAX: usize = 10_000;
-/// The number of events that are read for a view if there are no more new ones.
+/// A view first reads this many events, and reads more only if there are more new ones.
 const EVENTS_FIRST: usize = 100;
 /// The maximum number of triggers whose state is read.
 const TRIGGERS_MAX: usize = 20;
@@ -167,7 +167,8 @@ async fn ended_run(client: &Client, id: u64) -> anyhow::Result<Ended> {
     Ok(Ended { run, tasks, more })
 }
 
-/// The largest program of `top`, or else the last line that is not empty. It is shortened if necessary.
+/// Picks one line of a task's output: the largest program if the output is from `top`, or else the last line that is not empty. The line
+/// is shortened if necessary.
 fn summary_line(output: &[u8]) -> Option<String> {
     let text = String::from_utf8_lossy(output);
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());

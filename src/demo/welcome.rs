@@ -10,16 +10,16 @@ use super::seed::{CLUSTER, DEPLOY, LOAD, RELEASE, TRIGGER};
 /// The width of the column with commands.
 const WIDTH: usize = 42;
 
-/// What this machine has that parts of the demo need.
+/// The programs on this machine that optional parts of the demo need.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Installed {
-    /// The demo monitors a JVM.
+    /// Whether Java is installed, so that the demo monitors a JVM.
     pub(super) java: bool,
-    /// The peers can run Fabric scripts.
+    /// Whether Python is installed, so that the peers can run Fabric scripts.
     pub(super) python: bool,
 }
 
-/// The text. `program` is the path of this program if `rscaler` is not in `PATH`.
+/// Returns the welcome text. `program` is the path of this program if `rscaler` is not in `PATH`.
 pub(super) fn text(
     status: &Status,
     program: Option<&Path>,

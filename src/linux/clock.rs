@@ -1,4 +1,4 @@
-//! Whether the clock is in sync, as `clock.sh` prints it.
+//! Parses the output of `clock.sh`, which says whether the host's clock is in sync.
 
 use crate::output::{Output, number};
 use crate::samples::Samples;
@@ -7,7 +7,7 @@ use crate::samples::Samples;
 const TIME_ERROR: f64 = 5.0;
 /// The bit of the status which says that the offset is in nanoseconds.
 const STA_NANO: u32 = 0x2000;
-/// The greatest error that the kernel admits. From it on, systemd says that the clock is not in sync.
+/// The largest error that the kernel reports. At this value, systemd considers the clock not in sync.
 const ERROR_MAX_SECONDS: f64 = 16.0;
 
 pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {

@@ -1,7 +1,7 @@
 //! Compresses the script's output with the host's `gzip`, if it has one.
 //!
-//! That leaves about a third of the bytes, in one packet instead of one for each program. The compression of SSH would cost the
-//! peer 300 kB of memory for each connection.
+//! This leaves about a third of the bytes, and sends them in one packet instead of one for each program. SSH's own compression is not
+//! used, because it would cost the peer 300 kB of memory for each connection.
 
 use std::borrow::Cow;
 use std::io::Read;
@@ -24,7 +24,7 @@ exit 0
 /// The first bytes of a gzip file (RFC 1952).
 const MAGIC: &[u8] = b"\x1f\x8b\x08";
 
-/// The output as it is without `gzip`. If the compressed part is damaged, it is left out.
+/// Decompresses the output. If the compressed part is damaged, it is left out.
 pub(crate) fn inflate(output: &[u8]) -> Result<Cow<'_, [u8]>, Error> {
     // Output with a plain last line is not searched for the gzip header, because a text file in it may contain those bytes.
     let is_plain = output.ends_with(LAST_LINE.as_bytes());

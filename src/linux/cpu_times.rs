@@ -1,7 +1,7 @@
-//! Keeps the times of processors from stepping back.
+//! Keeps the CPU times of a host from decreasing.
 //!
-//! The kernel estimates idle and iowait time, and corrects it later. `rate` takes each step back for a restart from zero, so one of
-//! 10 ms would read as the host's whole uptime.
+//! The kernel estimates idle and iowait time, and corrects it later. `rate` treats every decrease as a restart from zero, so a decrease of
+//! 10 ms would look like an increase by the host's whole uptime.
 
 use rscaler_labels::Labels;
 

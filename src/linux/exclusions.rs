@@ -4,7 +4,8 @@ use regex::Regex;
 
 use crate::Options;
 
-/// The host's ends of the links of containers: of Docker, Podman and LXC, of Calico and Cilium, and of the clouds' Kubernetes.
+/// Patterns for the host's side of the virtual network links of containers. They cover Docker, Podman, LXC, Calico, Cilium, and the
+/// Kubernetes services of the clouds.
 const CONTAINER_DEVICES: [&str; 2] = ["veth.*", "(cali|lxc|azv|eni|gke)[0-9a-f]{8,}"];
 /// Mount points of container runtimes. The storage mounts of Docker and Podman are not listed, because they are always left out, as in
 /// node_exporter.
@@ -17,7 +18,8 @@ const CONTAINER_MOUNTS: [&str; 2] = [
 pub(crate) struct Exclusions {
     devices: Option<Regex>,
     mounts: Option<Regex>,
-    /// Alternatives for `grep -E`, each after a `|`, so that the host does not even ask these mounts.
+    /// The excluded mounts as alternatives for `grep -E`, each preceded by `|`. The script uses them so that it does not even query these
+    /// mounts.
     pub(crate) on_host: String,
 }
 
@@ -53,7 +55,7 @@ fn compile(patterns: &[String]) -> Option<Regex> {
     rscaler_labels::any_of(patterns).ok()
 }
 
-/// Whether every `grep -E` surely reads a pattern as we do.
+/// Returns whether every implementation of `grep -E` is certain to interpret the pattern as this crate does.
 fn is_portable(pattern: &str) -> bool {
     let odd = ["(?", "()", "(|", "|)", "||", "*?", "+?", "??", "**", "++", "*+", "+*", "?*", "?+"];
     pattern.starts_with(['/', '.', '('])

@@ -9,7 +9,7 @@ use crate::samples::Samples;
 
 /// How many mounts a message names.
 const NAMED_MAX: usize = 3;
-/// How many readings in a row must have found no mount that hangs, before the timer is left out.
+/// The script's timer is left out after this many readings in a row have found no mount that hangs.
 pub(crate) const STREAK_MIN: u32 = 20;
 /// The timer stays on if readings are further apart than this, because one lost reading could then be enough for an alert.
 const INTERVAL_MAX_MS: i64 = 35_000;
@@ -127,7 +127,7 @@ fn named(points: &BTreeSet<String>) -> String {
     }
 }
 
-/// The mount point and the numbers of an answer.
+/// Parses one record of the script's output into the mount point and its numbers.
 fn size(record: &str) -> Option<(&str, [f64; 6])> {
     let mut fields = record.splitn(7, ' ');
     let mut numbers = [0.0; 6];
@@ -137,7 +137,7 @@ fn size(record: &str) -> Option<(&str, [f64; 6])> {
     Some((fields.next()?, numbers))
 }
 
-/// Undoes the escapes of `/proc/mounts`. The backslash comes last, so that it begins no further escape.
+/// Undoes the escapes of `/proc/mounts`. The backslash is unescaped last, so that it can't begin another escape.
 fn unescape(text: &str) -> String {
     if !text.contains('\\') {
         return text.to_string();

@@ -7,7 +7,7 @@ use crate::{DEFAULT_GROUPS, clock, filesystem, hardware, hwmon, network, storage
 #[derive(Debug)]
 pub(crate) struct Group {
     pub(crate) name: &'static str,
-    /// Shell patterns. One process prints the files of all groups, unless they may block.
+    /// Shell patterns for the files that the group reads. One process prints the files of all groups, except those that may block.
     pub(crate) files: &'static str,
     /// Whether reading its files may block, because a driver has to query a device for them.
     pub(crate) may_block: bool,
@@ -22,7 +22,7 @@ const fn group(name: &'static str, parse: fn(&Output<'_>, &mut Samples<'_>), fil
     Group { name, files, may_block: false, excerpts: "", commands: "", parse }
 }
 
-/// A group whose commands and samples depend on earlier readings. The plan leaves it to the [`crate::History`].
+/// Creates a group whose commands and samples depend on earlier readings. The plan leaves such a group to the [`crate::History`].
 const fn remembered(name: &'static str) -> Group {
     group(name, |_, _| (), "")
 }
@@ -125,14 +125,14 @@ fi";
 /// Prints only the fields that node_exporter has. The others would be two fifths of a reading's bytes.
 const VMSTAT: &str = "section vmstat; grep -E '^(oom_kill|pgpg|pswp|pg[a-z_]*fault)' proc/vmstat";
 
-/// Where the link `device` of each chip leads. `cd` finds that without a process for each.
+/// Prints where the link `device` of each chip leads. It uses `cd`, which needs no process for each link.
 const HWMON_DEVICES: &str = r#"(
     for chip in "$PWD"/sys/class/hwmon/*; do
         cd -P "$chip/device" && section "sys/class/hwmon/${chip##*/}/device" && echo "$PWD"
     done
 )"#;
 
-// Processes and sockets can be many, so the host counts them.
+// The host counts processes and sockets itself, because there can be too many to send.
 
 /// Counts the processes and threads in each state, unless the login sees only its own processes. `cat` reads the files because, unlike
 /// awk, it continues if a process has ended.

@@ -70,7 +70,7 @@ pub(crate) fn thermal_zone(output: &Output<'_>, samples: &mut Samples<'_>) {
     }
 }
 
-/// Properties of a power supply, their metrics, and how many of their units make one of the metric.
+/// Each entry has a property of a power supply, its metric, and how many units of the property make one unit of the metric.
 const SUPPLY_PROPERTIES: &[(&str, &str, f64)] = &[
     ("CAPACITY", "power_supply_capacity", 1.0),
     ("CHARGE_FULL", "power_supply_charge_full", 1e6),

@@ -28,7 +28,7 @@ pub struct StoredSeries {
     pub labels: Labels,
     /// Whether the last reading included this series.
     pub is_live: bool,
-    /// The times in ms and the values of its last samples, the newest last. It has no stale markers.
+    /// The last samples of the series as pairs of time in ms and value, the newest last. Stale markers are left out.
     pub samples: Vec<(i64, f64)>,
 }
 
@@ -37,14 +37,14 @@ pub struct StoredSeries {
 pub enum Needed {
     /// Only the time of its last sample is needed, not the value.
     Time,
-    /// Its last sample, also if the series has ended.
+    /// The last sample of the series is needed, even if the series has ended.
     Sample,
-    /// Its last few samples, because a reading may be stored only in part.
+    /// The last few samples are needed, because a reading may be stored only in part.
     Samples,
 }
 
 impl History {
-    /// `None` for a metric that is not needed.
+    /// Returns how much of a metric's series is needed to restore the history, or `None` if nothing is.
     pub fn needs(metric: &str) -> Option<Needed> {
         match metric.strip_prefix("node_")? {
             usage::PROGRAM_CPU | usage::PROGRAM_MEMORY => Some(Needed::Time),
@@ -76,7 +76,7 @@ impl History {
 }
 
 impl StoredSeries {
-    /// Whether it is of the metric `node_NAME`.
+    /// Returns whether the series belongs to the metric `node_NAME`.
     pub(crate) fn is(&self, name: &str) -> bool {
         self.labels.name().strip_prefix("node_") == Some(name)
     }

@@ -37,7 +37,7 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
     }
 }
 
-/// The numbers of the folders change between boots, so the path of the device is preferred.
+/// Names a chip by the path of its device if possible, because the numbers of the folders change between boots.
 fn chip_name(folder: &str, files: &Folder<'_>) -> String {
     let mut parts: Vec<_> = files.text("device").rsplit('/').take(2).map(clean).collect();
     parts.retain(|part| !part.is_empty());

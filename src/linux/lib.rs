@@ -88,13 +88,13 @@ pub const EXTRA_GROUPS: &[&str] = &[
     "udp_queues",
     "vmstat",
 ];
-/// The most bytes of output that [`parse`] takes, also after decompression.
+/// [`parse`] accepts at most this many bytes of output. The limit also applies after decompression.
 pub const OUTPUT_BYTES_MAX: usize = 4 << 20;
 
 /// What one run of the script yields.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Reading {
-    /// In a stable order. The labels include the name of the metric, and no two are equal.
+    /// The samples, in a stable order. The labels include the name of the metric, and no two samples have the same labels.
     pub samples: Vec<(Labels, f64)>,
     /// Why samples are missing, such as a mount that hangs. One line without control characters.
     pub warning: Option<String>,
@@ -114,7 +114,7 @@ pub enum Error {
     /// The script did not run.
     #[error("the node did not run the script: a counter of type `linux` needs Linux and a POSIX shell")]
     NotRun,
-    /// Nothing came from `/proc`.
+    /// The script could not read anything from `/proc`.
     #[error("nothing could be read from /proc: it must be mounted, and `head` must be on the login's PATH")]
     NoProc,
     /// The end of the output is missing.
@@ -125,7 +125,8 @@ pub enum Error {
     TooLarge,
 }
 
-/// Whether a series tells a missing unit from one that the host never had, and so must be stored with `node_systemd_unit_state`.
+/// Returns whether a series is needed to distinguish a missing unit from one that the host never had. Such a series must be stored
+/// together with `node_systemd_unit_state`.
 pub fn explains_unit_state(labels: &Labels) -> bool {
     match labels.name().strip_prefix("node_") {
         Some(units::EXCUSED) => matches!(labels.get("reason"), "not-found" | "gone"),

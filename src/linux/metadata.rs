@@ -2,10 +2,11 @@
 
 use rscaler_labels::Metadata;
 
-/// On each line a name without `node_`, and its help. A name that ends with `*` is a prefix. The first line that fits counts.
+/// Each line has the name of a metric without `node_`, and its help text. A name that ends with `*` is a prefix. The first matching line
+/// is used.
 const HELP: &str = include_str!("help.txt");
 
-/// What a metric of this crate measures. `None` for other names.
+/// Returns the type and the help text of a metric of this crate, or `None` for other names.
 pub fn metadata(metric: &str) -> Option<Metadata> {
     let name = metric.strip_prefix("node_").or(metric.starts_with("namedprocess_").then_some(metric))?;
     let help =
@@ -18,7 +19,7 @@ pub fn metadata(metric: &str) -> Option<Metadata> {
     let kind = if name.ends_with("_total") {
         "counter"
     } else if ["netstat_", "vmstat_", "zfs_"].iter().any(|prefix| name.starts_with(prefix)) {
-        // These files mix counters and gauges.
+        // The type is unknown, because the files behind these metrics mix counters and gauges.
         "unknown"
     } else {
         "gauge"

@@ -80,7 +80,7 @@ pub(crate) fn bonding(output: &Output<'_>, samples: &mut Samples<'_>) {
 
 pub(crate) fn netstat(output: &Output<'_>, samples: &mut Samples<'_>) {
     for file in ["proc/net/netstat", "proc/net/snmp"] {
-        // A line of names, then a line of values.
+        // Each protocol has a line of names, followed by a line of values.
         let mut rows = rows(output.text(file));
         while let (Some((protocol, fields)), Some((_, words))) = (rows.next(), rows.next()) {
             for (field, word) in fields.zip(words) {
@@ -104,7 +104,8 @@ fn add_netstat(protocol: &str, field: &str, word: &str, samples: &mut Samples<'_
     }
 }
 
-/// node_exporter's default choice among several hundred fields, and `MaxConn`, which dashboards show.
+/// Returns whether a field is read. Of several hundred fields, these are the ones that node_exporter reads by default, and `MaxConn`,
+/// which dashboards show.
 fn is_wanted(protocol: &str, field: &str) -> bool {
     let fields: &[&str] = match protocol {
         "Ip" => &["Forwarding"],
@@ -188,7 +189,7 @@ pub(crate) fn arp(output: &Output<'_>, samples: &mut Samples<'_>) {
     }
 }
 
-/// One of the sums that the script has made of a table of sockets.
+/// Returns the sum named `key` from the script's summary of a socket table.
 fn sum(text: &str, key: &str) -> Option<f64> {
     number(rows(text).find(|(found, _)| *found == key)?.1.next()?)
 }
@@ -198,7 +199,7 @@ pub(crate) fn tcpstat(output: &Output<'_>, samples: &mut Samples<'_>) {
     if text.is_empty() {
         return;
     }
-    // In the order of the kernel's numbers, which begin with 1.
+    // The states are listed in the order of the kernel's numbers, which begin with 1.
     let states = [
         "established",
         "syn_sent",

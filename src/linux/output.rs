@@ -42,7 +42,7 @@ impl<'a> Output<'a> {
         }
     }
 
-    /// A section without the newlines at its end. It is empty if there is none.
+    /// Returns the text of a section without its trailing newlines, or an empty string if the section is missing.
     pub(crate) fn text(&self, name: &str) -> &'a str {
         self.section(name).unwrap_or_default().trim_end_matches('\n')
     }
@@ -77,7 +77,7 @@ impl<'a> Output<'a> {
 pub(crate) struct Folder<'a>(pub(crate) BTreeMap<&'a str, &'a str>);
 
 impl<'a> Folder<'a> {
-    /// The content of a file. It is empty if there is none.
+    /// Returns the content of a file, or an empty string if the file is missing.
     pub(crate) fn text(&self, file: &str) -> &'a str {
         self.0.get(file).copied().unwrap_or_default()
     }

@@ -13,7 +13,7 @@ pub struct Options {
     pub collect: Vec<String>,
     /// Groups that are not read.
     pub without: Vec<&'static str>,
-    /// Names or patterns of systemd units that are read also while they have not failed.
+    /// Names or patterns of systemd units that are reported even if they have not failed.
     pub units: Vec<String>,
     /// Names of programs whose processes are counted.
     pub processes: Vec<String>,
@@ -21,7 +21,7 @@ pub struct Options {
     pub textfile_directory: Option<String>,
     /// Regular expressions for disks and network devices that are left out.
     pub exclude_devices: Vec<String>,
-    /// The same for mount points.
+    /// Regular expressions for mount points that are left out.
     pub exclude_mounts: Vec<String>,
     /// Whether the devices and mounts of containers are left out.
     pub excludes_containers: bool,
@@ -29,13 +29,13 @@ pub struct Options {
     pub logs: Vec<Log>,
 }
 
-/// [`Options`], ready for many readings.
+/// The [`Options`] in a compiled form that is reused for many readings.
 #[derive(Debug)]
 pub struct Plan {
     pub(crate) options: Options,
     pub(crate) exclusions: Exclusions,
     groups: Vec<&'static Group>,
-    /// What each script begins and ends with.
+    /// The fixed text at the beginning of each script. The next field holds the text at its end.
     beginning: String,
     end: String,
 }
@@ -63,12 +63,13 @@ impl Plan {
         self.groups.iter().any(|chosen| chosen.name == group)
     }
 
-    /// The script for a host of which nothing is known.
+    /// Returns the script for a host that has no earlier readings.
     pub fn script(&self) -> String {
         self.next_script(&History::default(), 0)
     }
 
-    /// The POSIX shell script. It exits with 0 also on other systems, and leaves the message to [`Plan::read`].
+    /// Returns the POSIX shell script for the next reading. On systems other than Linux it also exits with 0, and [`Plan::read`] reports
+    /// the error.
     pub fn next_script(&self, history: &History, now_ms: i64) -> String {
         let mut script = String::with_capacity(16 << 10);
         script += &self.beginning;
@@ -147,7 +148,7 @@ fn beginning(groups: &[&Group], options: &Options) -> String {
     let mut print_files = format!("head -n 50000 {}\n", files.join(" "));
     print_files.extend(groups.iter().map(|group| code(group.excerpts)));
     if !slow.is_empty() {
-        // The quick files are read first and printed later. If they were read after a wait for a driver, rates would be wrong.
+        // The files that can't block are read first and printed later. If they were read after waiting for a driver, rates would be wrong.
         script += &format!("quick=$({print_files})\n");
         print_files = "printf '%s\\n' \"$quick\"\n".to_string();
         script += &code(include_str!("apart.sh"));

@@ -19,9 +19,9 @@ const TICKS_PER_SECOND: f64 = 100.0;
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Process {
     program: String,
-    /// Its PID and its start time, because PIDs are reused.
+    /// The PID and the start time of the process. Both are needed because PIDs are reused.
     id: (u64, u64),
-    /// For each of [`MODES`].
+    /// The CPU seconds that the process has used in each of the [`MODES`].
     seconds: [f64; 2],
 }
 
@@ -68,7 +68,7 @@ pub(crate) fn parse(output: &Output<'_>, programs: &[String], samples: &mut Samp
     for program in programs {
         let own: Vec<_> =
             all.iter().filter(|process| process.name == as_kept(program) && !process.is_zombie).collect();
-        // The program may run as another user, so a count of 0 could be wrong.
+        // If other users' processes are hidden, a count of 0 could be wrong, because the program may run as another user.
         if is_hidden && own.is_empty() {
             continue;
         }
@@ -118,7 +118,7 @@ struct Stat<'a> {
 }
 
 impl<'a> Stat<'a> {
-    // The numbers of proc_pid_stat(5).
+    // These are field numbers from proc_pid_stat(5).
     const USER: usize = 14;
     const SYSTEM: usize = 15;
     const THREADS: usize = 20;

@@ -9,16 +9,16 @@ use crate::Reading;
 use crate::exclusions::Exclusions;
 use crate::processes::Process;
 
-/// The most samples of a reading, apart from one for the success of each group.
+/// A reading has at most this many samples, plus one for the success of each group.
 pub(crate) const SAMPLES_MAX: usize = 90_000;
 const USUAL_SAMPLES: usize = 224;
 /// A sample with no more labels than this needs only one allocation.
 const USUAL_LABELS: usize = 4;
 const PREFIX: &str = "node_";
-/// The most bytes in the labels of all samples.
+/// The labels of all samples together may have at most this many bytes.
 const BYTES_MAX: usize = 16 << 20;
 const NAME_BYTES_MAX: usize = 128;
-/// The most bytes in the value of a label, which is the length of the longest path.
+/// The value of a label may have at most this many bytes, which is the length of the longest path.
 const VALUE_BYTES_MAX: usize = 4096;
 
 pub(crate) struct Samples<'a> {
@@ -35,7 +35,7 @@ pub(crate) struct Samples<'a> {
     /// How many samples and label bytes were added. Both include duplicates, so that their limits also bound the work.
     offered: usize,
     bytes: usize,
-    /// Whether the current group has found anything, and whether a limit cost it samples.
+    /// Whether the current group has found anything. The next field says whether a limit has dropped some of its samples.
     has_data: bool,
     is_cut: bool,
     cut_groups: Vec<&'static str>,
@@ -43,7 +43,7 @@ pub(crate) struct Samples<'a> {
 }
 
 impl<'a> Samples<'a> {
-    /// Has room for the samples of a small host.
+    /// Creates an empty collection, with capacity for the samples of a small host.
     pub(crate) fn new(exclusions: &'a Exclusions) -> Samples<'a> {
         Samples {
             exclusions,
@@ -63,7 +63,7 @@ impl<'a> Samples<'a> {
         }
     }
 
-    /// Adds a sample of the metric `node_NAME`, if there is a value. Of samples with equal labels the first counts.
+    /// Adds a sample of the metric `node_NAME`, if there is a value. If several samples have the same labels, the first one is kept.
     pub(crate) fn add(&mut self, name: &str, labels: &[(&str, &str)], value: impl Into<Option<f64>>) {
         let Some(value) = value.into().filter(|value| value.is_finite()) else { return };
         if name.len() > NAME_BYTES_MAX
@@ -126,7 +126,7 @@ impl<'a> Samples<'a> {
         }
     }
 
-    /// Lets `parse` add the samples of a group, and adds whether that succeeded.
+    /// Calls `parse` to add the samples of a group, and then adds a sample that says whether the group succeeded.
     pub(crate) fn group(&mut self, name: &'static str, parse: impl FnOnce(&mut Samples<'_>)) {
         (self.has_data, self.is_cut) = (false, false);
         parse(self);

@@ -59,7 +59,8 @@ pub(crate) fn mdadm(output: &Output<'_>, samples: &mut Samples<'_>) {
     }
 }
 
-/// `members` is like `active raid1 sdb1[1](F) sda1[0]`, and the first of `details` like `1024 blocks [2/1] [U_]`.
+/// Adds the samples of one RAID array. `members` looks like `active raid1 sdb1[1](F) sda1[0]`, and the first of `details` like `1024
+/// blocks [2/1] [U_]`.
 fn array(device: &str, members: &str, details: &[&str], samples: &mut Samples<'_>) {
     let Some((size, progress)) = details.split_first() else { return };
     let count = |mark| members.matches(mark).count() as f64;

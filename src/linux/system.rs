@@ -22,7 +22,7 @@ pub(crate) fn uname(output: &Output<'_>, samples: &mut Samples<'_>) {
 }
 
 pub(crate) fn time(output: &Output<'_>, samples: &mut Samples<'_>) {
-    // Not every `date` knows fractions of a second.
+    // Not every implementation of `date` can print fractions of a second.
     let text = output.text("time");
     samples.add("time_seconds", &[], number(text).or_else(|| number(text.split_once('.')?.0)));
 }
@@ -106,7 +106,8 @@ pub(crate) fn memory(output: &Output<'_>, samples: &mut Samples<'_>) {
     }
 }
 
-/// An estimate for kernels before 3.14, which make none: what is free, and the caches that can be dropped.
+/// Estimates the available memory for kernels before 3.14, which don't report it. The estimate is the free memory plus the caches that can
+/// be dropped.
 fn available_memory(meminfo: &str) -> Option<f64> {
     let caches: f64 = ["Buffers", "Cached", "SReclaimable"]
         .into_iter()

@@ -9,7 +9,7 @@ use prometheus_client::metrics::counter::Counter;
 
 type Gauge = prometheus_client::metrics::gauge::Gauge<u64, AtomicU64>;
 
-/// Counts in a gauge until it is dropped.
+/// Increments a gauge while it exists, and decrements the gauge when it is dropped.
 pub struct GaugeGuard<'a>(&'a Gauge);
 
 impl<'a> GaugeGuard<'a> {
@@ -47,7 +47,7 @@ macro_rules! metrics {
         }
 
         impl Metrics {
-            /// Each metric after its name and its description.
+            /// Returns each metric together with its name and its description.
             pub fn all(&self) -> Vec<(&'static str, &'static str, &dyn EncodeMetric)> {
                 vec![$(($name, $help, &self.$field as &dyn EncodeMetric),)*]
             }

@@ -26,7 +26,7 @@ fn main() {
     println!("cargo::rustc-env=RSCALER_BUILT_FROM={}", commit.as_deref().unwrap_or("unknown commit"));
 }
 
-/// Watches the Rust files that are not tests. A new one is noticed because another one has to name it.
+/// Tells cargo to watch the Rust files that are not tests. A new file is noticed too, because an existing file has to declare it.
 fn watch_sources(directory: &Path) {
     for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
         let path = entry.path();

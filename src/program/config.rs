@@ -212,7 +212,8 @@ impl Config {
         layers.read()
     }
 
-    /// What is probably wrong, although a peer starts with it. Each warning begins with the name of its setting.
+    /// Returns warnings about settings that are probably wrong, although a peer can start with them. Each warning begins with the name of
+    /// its setting.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let warnings = [
             ("log", crate::telemetry::warning_of_unknown_level(&self.log)),
@@ -252,7 +253,7 @@ impl Config {
     }
 }
 
-/// The warning about an address or a URL at which one can listen, but to which no other machine can connect.
+/// Returns a warning if an address or a URL is a wildcard. A peer can listen on it, but no other machine can connect to it.
 fn warning_of_wildcard(text: &str) -> Option<String> {
     let rest = text.split_once("://").map_or(text, |(_, rest)| rest);
     let authority = rest.split('/').next().unwrap_or(rest);

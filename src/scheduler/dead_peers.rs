@@ -13,7 +13,7 @@ use tracing::{debug, info};
 /// How often the connections to stalled peers are looked at.
 const EVERY: Duration = Duration::from_millis(200);
 
-/// Never returns; cancel safe.
+/// Runs the loop that ends the sessions of dead peers. Never returns; cancel safe.
 pub(crate) async fn run(handle: Handle) {
     loop {
         let mut committed = handle.subscribe_to_work();

@@ -1,4 +1,4 @@
-//! Deletes expired samples while nearly full disks refuse the ticks that usually do it.
+//! Deletes expired samples while the disks are nearly full. Ticks usually do this, but they are refused then.
 
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ impl Causes {
     }
 }
 
-/// Never returns; cancel safe.
+/// Runs the loop that deletes expired samples while the clock is stopped. Never returns; cancel safe.
 pub(crate) async fn run(handle: Handle) {
     let mut clock: (Elapsed, Instant) = (handle.read(|state| state.clock().elapsed), Instant::now());
     let mut causes: (Causes, Instant) = (handle.read(Causes::of), Instant::now());

@@ -12,7 +12,7 @@ use tracing::{debug, info};
 /// How often the levels of the peers are looked at, while some are older.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// Returns when the level is in use. Cancel safe.
+/// Waits until all peers support this version's feature level, and turns it on. Returns when the level is in use. Cancel safe.
 pub(crate) async fn run(handle: Handle) {
     while handle.read(|state| state.level_in_log() < FEATURE_LEVEL) {
         if handle.read(|state| state.peers().next().is_some() && state.check_level(FEATURE_LEVEL).is_ok()) {

@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tracing::{Instrument, debug, info_span, warn};
 
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(10);
-/// After a round, a planner rests this many times as long as the round took. So a flood of notices takes only a part of a core.
+/// After a round, a planner rests this many times as long as the round took, so that a flood of notices uses only a part of a core.
 const REST_FACTOR: u32 = 4;
 const REST_MIN: Duration = Duration::from_millis(10);
 
@@ -118,7 +118,7 @@ async fn next_notice(mut notices: Receiver<Committed>, matches: fn(&Notice) -> b
     }
 }
 
-/// The plan of one round, in parts with consecutive revisions. There are none if nothing has to change.
+/// Returns the plan of one round as commands with consecutive revisions. The list is empty if nothing has to change.
 fn commands(handle: &Handle, planner: &Planner, term: u64, round: u64) -> Vec<Command> {
     let name = Name::new(planner.name).expect("the planners have valid names");
     let Some(mut revision) = handle.read(|state| next_revision(state, &name, term)) else {

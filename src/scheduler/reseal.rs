@@ -56,7 +56,7 @@ pub(crate) async fn run(handle: Handle) {
     }
 }
 
-/// The objects that have a value sealed with an old key, among these or all.
+/// Returns the objects that have a value sealed with an old key. If `among` is given, only those objects are checked.
 fn outdated(handle: &Handle, among: Option<BTreeSet<Key>>) -> Vec<Holder> {
     handle.read(|state| {
         let names: BTreeSet<(Kind, &Name)> = match &among {
@@ -108,7 +108,7 @@ async fn reseal(handle: &Handle, objects: Vec<Holder>) {
             continue;
         }
         let command = Command::Reseal(piece);
-        // Applying this twice is harmless.
+        // Retrying is safe, because applying this command twice is harmless.
         while let Err(error) = handle.submit(Actor::System, command.clone()).await {
             warn!(%error, "sealed values stay under an older key for now");
             sleep(RETRY_PAUSE).await;
@@ -116,7 +116,7 @@ async fn reseal(handle: &Handle, objects: Vec<Holder>) {
     }
 }
 
-/// The values of an object, sealed with the current key. `None` if they already are, or if it has changed.
+/// Seals the values of an object with the current key. Returns `None` if they already use that key, or if the object has changed.
 async fn reseal_object(handle: &Handle, holder: &Holder) -> Result<Option<Resealed>, Error> {
     let Holder { kind, name, number } = holder;
     let found = handle.read(|state| {

@@ -19,7 +19,7 @@ const PAUSE_FACTOR: u32 = 100;
 const FAR_BYTES: u64 = 1 << 30;
 const VALID: Duration = Duration::from_secs(120);
 
-/// Never returns; cancel safe.
+/// Runs the loop that measures the samples and proposes deletions. Never returns; cancel safe.
 pub(crate) async fn run(handle: Handle) {
     let mut pause = PAUSE;
     let mut last = None::<(Instant, u64)>;

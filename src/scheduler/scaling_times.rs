@@ -30,7 +30,7 @@ struct Schedule {
     last: Timestamp,
 }
 
-/// Never returns; cancel safe.
+/// Runs the loop that enters due times into the log. Never returns; cancel safe.
 pub(crate) async fn run(handle: Handle) {
     let mut committed = handle.subscribe_to_work();
     loop {
@@ -59,7 +59,7 @@ pub(crate) async fn run(handle: Handle) {
             }
         };
         let _ = timeout(wait, changed).await;
-        // The replicated clock moves in steps, so the time may be a moment away.
+        // Pause briefly, because the replicated clock moves in steps and may not have reached the time yet.
         sleep(Duration::from_millis(200)).await;
     }
 }

@@ -15,7 +15,7 @@ use tracing::warn;
 
 /// The longest wait until all schedules are looked at again. The wall clock may have been set meanwhile.
 const WAIT_MAX: Duration = Duration::from_secs(10);
-/// The shortest wait. The replicated clock moves in steps, so a time may be a moment away.
+/// The loop waits at least this long, because the replicated clock moves in steps and may not have reached a due time yet.
 const WAIT_MIN: Duration = Duration::from_millis(200);
 
 /// The parts of an enabled schedule that determine its next time.
@@ -30,7 +30,7 @@ struct Position {
 #[derive(Default)]
 struct Plan(BTreeMap<Name, (Position, Option<Timestamp>)>);
 
-/// Never returns; cancel safe.
+/// Runs the loop that enters due times into the log. Never returns; cancel safe.
 pub(super) async fn run(handle: Handle) {
     let mut committed = handle.subscribe_to_work();
     let mut plan = Plan::default();

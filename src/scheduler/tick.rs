@@ -25,8 +25,8 @@ use super::WallClock;
 pub const EVERY: Duration = Duration::from_millis(200);
 /// How many ticks share a write while the control plane only monitors.
 const TICKS_IN_QUIET_WRITE: u32 = 3;
-/// Unhurried commands are committed with a tick. The next one is sent this much before a later write, which leaves time for the
-/// answer and for the way to the leader.
+/// Unhurried commands are committed together with a tick. The next such command is sent this long before a write, which leaves time for
+/// the previous answer to arrive and for the command to reach the leader.
 pub const LEAD: Duration = Duration::from_millis(50);
 /// The largest step. With a session lifetime of 2 s and a margin of 400 ms, 50 ms remain for clocks that run at different
 /// speeds.
@@ -75,7 +75,7 @@ pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
         match answer {
             Ok(_) => steps.count_until(now),
             Err(SubmitError::Rejected(rejection)) => {
-                // Another peer leads. The watch that ends this loop does not know it yet.
+                // Another peer has become the leader, but the watch that ends this loop has not noticed it yet.
                 debug!(term, %rejection, "tick refused");
                 sleep(RETRY_PAUSE).await;
                 continue;
@@ -101,7 +101,7 @@ fn pause(until_deadline: Option<Duration>) -> Duration {
 /// Measures the time between ticks on the leader's own clock.
 #[derive(Default)]
 struct Steps {
-    /// When the last tick was proposed that was committed, or may have been.
+    /// When the last tick that was committed, or may have been, was proposed.
     last: Option<Instant>,
 }
 

@@ -21,13 +21,13 @@ const JOINED_MAX: usize = 1000;
 struct Opening {
     from: Timestamp,
     to: Timestamp,
-    /// When the next one has to be planned. That is before the end if more overlap than were joined.
+    /// When the next opening has to be planned. This is before the end of this opening if more openings overlap than were joined.
     until: Timestamp,
 }
 
-/// Never returns; cancel safe.
+/// Runs the loop that writes the openings to the log. Never returns; cancel safe.
 pub(super) async fn run(handle: Handle) {
-    // The version of each window that was planned, when that was, and until when it holds.
+    // For each window, this holds the version that was planned, and the period from the planning until the plan expires.
     let mut planned: BTreeMap<Name, ((u64, u64), std::ops::Range<Timestamp>)> = BTreeMap::new();
     loop {
         let (windows, now) = handle.read(|state| {
@@ -68,7 +68,7 @@ fn opening(window: &MaintenanceWindow, now: Timestamp) -> Opening {
     let Ok(calendar) = Calendar::new(times) else { return never };
     let mut starts = calendar.after(now.max(window.from) - *length);
     let Some(first) = starts.next().filter(|first| now.max(*first) < window.to) else { return never };
-    // Of the starts that have passed, the last one reaches farthest.
+    // Of the openings that have already started, the latest one ends last.
     let mut last = calendar.latest(first, now, 1).pop().unwrap_or(first);
     let mut joined = 0;
     for start in calendar.after(last).take(JOINED_MAX) {

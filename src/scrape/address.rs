@@ -13,7 +13,7 @@ const URL_BYTES_MAX: usize = 8192;
 #[derive(Clone)]
 pub(crate) struct Address {
     pub(crate) is_tls: bool,
-    /// In lower case, and without brackets.
+    /// The host, in lower case and without brackets.
     pub(crate) host: String,
     pub(crate) port: u16,
     /// Host and port as they were written.
@@ -31,7 +31,7 @@ impl Address {
         self.host == "localhost" || self.ip().is_some_and(|ip| ip.is_loopback() || ip.is_unspecified())
     }
 
-    /// Whether it names the machine that connects, or something on its link, such as a cloud's metadata service.
+    /// Returns whether the address is a loopback or link-local one, such as that of a cloud's metadata service.
     pub(crate) fn is_local(&self) -> bool {
         self.is_loopback()
             || match self.ip() {
@@ -73,7 +73,7 @@ impl Address {
         Ok(Address { is_tls, host, port, authority: authority.to_string(), path })
     }
 
-    /// Where a `Location` leads from here (RFC 3986, section 5.2).
+    /// Resolves the header `Location` relative to this address (RFC 3986, section 5.2).
     pub(crate) fn join(&self, location: &str) -> Result<Address, Error> {
         let location = before(location, &['#']).replace(' ', "%20");
         let scheme = if self.is_tls { "https" } else { "http" };

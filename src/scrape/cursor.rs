@@ -35,17 +35,17 @@ impl<'a> Cursor<'a> {
         !self.take_while(|byte| matches!(byte, b' ' | b'\t')).is_empty()
     }
 
-    /// All up to the next white space.
+    /// Consumes the text up to the next white space.
     pub(crate) fn word(&mut self) -> &'a str {
         self.take_while(|byte| !matches!(byte, b' ' | b'\t' | b'\n'))
     }
 
-    /// The rest of the line, without its end.
+    /// Consumes the rest of the line, and returns it without the line break.
     pub(crate) fn line(&mut self) -> &'a str {
         self.take(self.rest.find('\n').unwrap_or(self.rest.len()))
     }
 
-    /// A name without quotes. Only that of a metric may hold colons.
+    /// Consumes a name that has no quotes. Only the name of a metric may contain colons.
     #[inline]
     pub(crate) fn name(&mut self, is_metric: bool) -> Option<Cow<'a, str>> {
         if self.peek()?.is_ascii_digit() {
@@ -56,7 +56,7 @@ impl<'a> Cursor<'a> {
         (!name.is_empty()).then_some(Cow::Borrowed(name))
     }
 
-    /// What is between double quotes, unescaped.
+    /// Consumes a text in double quotes, and returns it unescaped.
     pub(crate) fn quoted(&mut self, may_span_lines: bool) -> Option<Cow<'a, str>> {
         let inner = self.rest.strip_prefix('"')?;
         let mut length = 0;

@@ -15,7 +15,7 @@ use crate::address::Address;
 use crate::parse::body_too_large;
 use crate::{BODY_BYTES_MAX, Error, Expectation, Stream};
 
-/// The most that is read at once, and so the most that the headers may have.
+/// At most this many bytes are read at once. This also limits the size of the headers.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 const HEADERS_MAX: usize = 1000;
 /// The prefixes of media types whose bodies may never end.
@@ -34,8 +34,8 @@ const STREAM_TYPES: [&str; 7] = [
 pub(crate) enum Purpose<'a> {
     /// Reads the body of an answer with the status 200.
     Scrape,
-    /// Reads the body of an answer with an expected status to its end, and keeps it only if a text is expected. Otherwise it
-    /// does not read a stream.
+    /// If the answer has an expected status, reads its body to the end. The body is kept only if a text is expected. If no text is
+    /// expected, a body that may never end is not read.
     Probe(&'a Expectation),
 }
 

@@ -1,4 +1,4 @@
-//! What the lines `HELP`, `TYPE` and `UNIT` say.
+//! Collects the metadata from the lines `HELP`, `TYPE` and `UNIT`.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -9,13 +9,13 @@ use rscaler_labels::Metadata;
 use crate::Format;
 use crate::cursor::unescape;
 
-/// The most families whose metadata is kept. The samples of further families are still read.
+/// The metadata of at most this many families is kept. The samples of further families are still read.
 const FAMILIES_MAX: usize = 100_000;
 
-/// A longer help or unit is cut.
+/// A help text or a unit that has more bytes than this is truncated.
 const TEXT_BYTES_MAX: usize = 1024;
 
-/// What the name of a series may add to that of its family, after an underscore.
+/// The name of a series may consist of its family's name, an underscore, and one of these suffixes.
 const SUFFIXES: [&str; 8] = ["total", "bucket", "sum", "count", "created", "gsum", "gcount", "info"];
 
 #[derive(Default)]

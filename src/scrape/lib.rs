@@ -40,7 +40,7 @@ pub enum Error {
     /// TLS can't be set up, or its handshake failed.
     #[error("{0}")]
     Tls(String),
-    /// The answer has another status than that of success.
+    /// The status of the answer is not the one for success.
     #[error("the answer has the HTTP status {}{}", .0, advice(*.0))]
     Status(u16),
     /// The answer exceeds a limit.

@@ -10,7 +10,7 @@ pub fn float(text: &str) -> Option<f64> {
     }
 }
 
-/// The one spelling of a bucket's bound or a quantile, so that a series is the same in each format.
+/// Formats a bucket's bound or a quantile in its canonical form, so that a series has the same labels in each format.
 pub(crate) fn canonical(number: f64) -> String {
     match number {
         0.0 => "0.0".to_string(),

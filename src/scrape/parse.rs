@@ -11,13 +11,13 @@ use crate::families::Families;
 use crate::series::{self, Dialect, Expected, LabelPairs};
 use crate::{Error, excerpt, number};
 
-/// The most bytes of an answer, packed or unpacked.
+/// An answer may have at most this many bytes, both before and after decompression.
 pub const BODY_BYTES_MAX: usize = 32 << 20;
 
-/// The most labels of a series. The name of the metric is one of them.
+/// A series may have at most this many labels, including the name of the metric.
 pub const LABELS_MAX: usize = 64;
 
-/// The most bytes in all names and values of the labels of a series.
+/// The names and values of a series' labels may have at most this many bytes in total.
 pub const LABEL_BYTES_MAX: usize = 4096;
 
 /// How an exporter writes its samples.
@@ -46,7 +46,7 @@ impl Format {
 pub struct Scraped {
     /// The first sample of each kept series, in the exporter's order, with its own timestamp in milliseconds if it has one.
     pub samples: Vec<(Labels, f64, Option<i64>)>,
-    /// The number of all samples, with those that are dropped or repeated.
+    /// The number of all samples, including those that are dropped or repeated.
     pub scraped: usize,
     /// The families of the kept series, as far as the exporter describes them, ordered by name.
     pub metadata: Vec<Metadata>,
@@ -130,9 +130,9 @@ struct Parser<'a> {
     is_text: bool,
     keep: &'a dyn Fn(&str) -> bool,
     samples_max: usize,
-    /// The label whose value is a number, by the last `TYPE`.
+    /// The label whose value is a number, according to the last `TYPE` line.
     numeric_label: Option<&'static str>,
-    /// The last name of a metric, and whether it is kept. Most lines repeat it.
+    /// The name of the last metric, and whether its samples are kept. This is cached because most lines repeat the name.
     last: (Cow<'a, str>, bool),
     /// The labels of this line, without the name of the metric.
     labels: LabelPairs<'a>,
@@ -283,7 +283,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Adds the sample of the line that begins at `start`, unless its series has one.
+    /// Adds the sample of the line that begins at `start`, unless its series already has a sample.
     fn add(&mut self, start: Cursor<'a>, value: f64, timestamp: Option<i64>) -> Result<(), Error> {
         for (name, value) in &mut self.labels {
             if self.numeric_label == Some(name.as_ref())

@@ -1,4 +1,4 @@
-//! Whether a URL or a port answers, under the names of Prometheus's blackbox_exporter.
+//! Probes whether a URL or a port answers. The metrics have the same names as those of Prometheus's blackbox_exporter.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -15,30 +15,32 @@ use crate::{Dial, Error, Target, Trust, excerpt};
 
 const DAY_SECONDS: f64 = 86_400.0;
 
-/// How much of what a port sends is searched for a text.
+/// At most this many bytes of what a port sends are searched for the expected text.
 const GREETING_BYTES_MAX: usize = 64 << 10;
 
-/// What a probe must get.
+/// The answer that a probe needs in order to succeed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Expectation {
-    /// One of these statuses. Empty: one of 2xx.
+    /// The answer must have one of these statuses. If the list is empty, any 2xx status is accepted.
     pub statuses: Vec<u16>,
-    /// A text that the answer contains.
+    /// The answer must contain this text.
     pub text: Option<String>,
 }
 
 /// The result of a probe.
 #[derive(Clone, Debug)]
 pub struct Probed {
-    /// Always `probe_success`, `probe_http_status_code` (0 without an answer), `probe_duration_seconds` and `probe_http_ssl`.
-    /// A port has only the first and the third. If a certificate was seen, also `probe_ssl_earliest_cert_expiry` and `probe_ssl_days_left`.
+    /// A probe of a URL always has `probe_success`, `probe_http_status_code` (0 without an answer), `probe_duration_seconds` and
+    /// `probe_http_ssl`. A probe of a port has only `probe_success` and `probe_duration_seconds`. If a certificate was seen,
+    /// `probe_ssl_earliest_cert_expiry` and `probe_ssl_days_left` are added.
     pub samples: Vec<(Labels, f64)>,
     /// Why `probe_success` is 0.
     pub failure: Option<String>,
 }
 
 impl Target {
-    /// Requests the URL, and follows redirects that are not expected. Success is the expected answer with its whole body, in time.
+    /// Requests the URL, and follows a redirect unless its status is an expected one. The probe succeeds if the expected answer arrives in
+    /// time with its whole body.
     pub async fn probe(&self, dial: &impl Dial, expected: &Expectation) -> Probed {
         let start = Instant::now();
         let mut trail = Trail::default();

@@ -14,11 +14,11 @@ pub(crate) enum Dialect {
     Text,
     /// No blanks are allowed.
     OpenMetrics,
-    /// What a script prints: blanks are allowed, and the number of labels has no limit.
+    /// The syntax of a script's output. Blanks are allowed, and the number of labels has no limit.
     Script,
 }
 
-/// What a line lacks.
+/// The token that the parser expected but did not find in a line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Expected {
     MetricName,

@@ -15,7 +15,7 @@ use crate::tls::{Expiry, Tls, server_name};
 use crate::{Dial, Error, Stream, Trust, excerpt};
 
 const REDIRECTS_MAX: usize = 5;
-/// As many as blackbox_exporter follows.
+/// A probe follows at most this many redirects, as blackbox_exporter does.
 const PROBE_REDIRECTS_MAX: usize = 10;
 const USER_AGENT: &str = concat!("rscaler/", env!("CARGO_PKG_VERSION"));
 
@@ -29,13 +29,13 @@ const ACCEPT: &str = "application/openmetrics-text;version=1.0.0;escaping=allow-
 /// The credentials that are sent to a target.
 #[derive(Clone)]
 pub enum Credentials {
-    /// Nothing.
+    /// No credentials are sent.
     None,
     /// Basic authentication.
     Basic {
-        /// Without a colon.
+        /// The user name, which must not contain a colon.
         user: String,
-        /// Sent exactly as it is.
+        /// The password, which is sent unchanged.
         password: String,
     },
     /// A token. White space around it is left out.
@@ -63,9 +63,9 @@ pub(crate) struct Trail {
     pub(crate) status: u16,
     /// Whether the last connection had TLS.
     pub(crate) is_tls: bool,
-    /// When the certificates of all servers on the way end.
+    /// When the certificates of all servers in the chain of redirects expire.
     pub(crate) expiry: Option<Expiry>,
-    /// Where the handshake failed.
+    /// The address at which the TLS handshake failed, if it did.
     pub(crate) refused: Option<Address>,
 }
 

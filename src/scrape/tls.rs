@@ -1,4 +1,4 @@
-//! TLS: whom a target trusts, the handshake, and when certificates end.
+//! TLS for targets: which certificates are trusted, the handshake, and when certificates expire.
 
 use std::io;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
@@ -14,15 +14,15 @@ use crate::{Error, Stream};
 /// Which certificates a target may have.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Trust {
-    /// Those that the system trusts, if they are for the host of the URL.
+    /// Accepts the certificates that the system trusts, if they are valid for the host of the URL.
     System,
-    /// Those in this PEM text and those that they signed, if they are for the host of the URL.
+    /// Accepts the certificates in this PEM text and those that they have signed, if they are valid for the host of the URL.
     Authority(Vec<u8>),
-    /// All.
+    /// Accepts any certificate.
     Anybody,
 }
 
-/// When the certificates of a server end, in Unix seconds.
+/// When the certificates of a server expire, in Unix seconds.
 #[derive(Clone, Copy)]
 pub(crate) struct Expiry {
     /// The earliest expiry among all certificates that the server sends.
@@ -73,7 +73,7 @@ impl Tls {
         Ok(Arc::new(config))
     }
 
-    /// The encrypted stream, and when the server's certificates end.
+    /// Performs the TLS handshake. Returns the encrypted stream, and when the server's certificates expire.
     pub(crate) async fn handshake(
         &self,
         address: &Address,
@@ -110,7 +110,7 @@ fn failed(address: &Address, error: &io::Error) -> Error {
         Some(rustls::Error::InvalidCertificate(UnknownIssuer)) => {
             "its certificate is not trusted: give the authority that signed it".to_string()
         }
-        // The library's message would list all names of the certificate, at any length.
+        // Use our own message, because the library's would list all names in the certificate, without a length limit.
         Some(rustls::Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. })) => {
             "its certificate is for another host: use a name in the URL that the certificate has".to_string()
         }

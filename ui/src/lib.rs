@@ -1,5 +1,5 @@
-//! The web UI: an npm project in `web/`, built by `build.rs` and embedded here. It talks to the public API alone
-//! and needs no other host.
+//! The web UI is an npm project in `web/`, which `build.rs` builds and this crate embeds. It uses only the public API, and needs no other
+//! host.
 
 use std::borrow::Cow;
 
@@ -15,7 +15,7 @@ pub struct Asset {
     pub content: Cow<'static, [u8]>,
     /// `br` or `gzip`; `None` if the content is not compressed.
     pub encoding: Option<&'static str>,
-    /// Whether its name changes with its content, so that it may be cached for ever.
+    /// Whether the file's name changes with its content, so that the file may be cached forever.
     pub immutable: bool,
 }
 

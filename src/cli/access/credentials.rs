@@ -77,8 +77,8 @@ fn grant(text: &str) -> anyhow::Result<Grant> {
 
 impl From<RightsArgs> for GivenRights {
     fn from(RightsArgs { role, grant, job, cluster, group, terminals, secrets }: RightsArgs) -> GivenRights {
-        // With grants and no role, `terminals` and `secrets` belong only to the grants. With groups alone, they are sent, so
-        // that the API can answer that they need a role.
+        // If there are grants and no role, `terminals` and `secrets` apply only to the grants. If only groups are given, both fields are
+        // still sent, so that the API can answer that they need a role.
         let is_only_for_grants = role.is_none() && !grant.is_empty();
         let of_jobs = Grant { jobs: job.clone(), clusters: cluster, ..rscaler_types::Role::Operator.into() };
         let grants = grant.into_iter().map(|grant| Grant { terminals, secrets, ..grant });
@@ -92,7 +92,7 @@ impl From<RightsArgs> for GivenRights {
     }
 }
 
-/// The rights in the document of a user, token or group, in a few words.
+/// Summarises the rights in the document of a user, token or group.
 pub(crate) fn rights(document: &Value) -> String {
     let rights: GivenRights = serde_json::from_value(document.clone()).unwrap_or_default();
     let labels = &document["labels"];

@@ -22,8 +22,8 @@ pub struct LoginArgs {
     ttl: Span,
 }
 
-/// Runs `rscaler login`. The token is kept in the context that `--context` names, else in one of the same control
-/// plane, else in a new one.
+/// Runs `rscaler login`. It stores the token in the context that `--context` names. Without that option, it uses a context of the same
+/// control plane, or creates a new one.
 pub(crate) async fn login(at: &Where, args: LoginArgs) -> Done {
     let (name, place) = at.resolve_for_login(&args.user)?;
     let client = connection::connect(place.clone())?;

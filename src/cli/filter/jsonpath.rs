@@ -3,7 +3,7 @@
 use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 
-/// The parts of a Kubernetes object. Our documents are flat, so a path passes through the parts that they lack.
+/// The top-level fields of a Kubernetes object. Our documents are flat, so a path skips these fields if a document lacks them.
 const PARTS: [&str; 2] = ["metadata", "spec"];
 
 /// A path such as `.steps[0].action`.
@@ -39,7 +39,7 @@ fn unquoted(text: &str) -> Option<&str> {
     ['"', '\''].into_iter().find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote))
 }
 
-/// A text as it is, and other values as JSON.
+/// Returns a string without quotes, and any other value as JSON.
 fn text_of(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_string)
 }
@@ -64,7 +64,7 @@ impl Path {
             .fold(vec![data], |found, step| found.into_iter().flat_map(|parent| step.find(parent)).collect())
     }
 
-    /// The values that it finds, with spaces between them.
+    /// Returns the values that the path selects, separated by spaces.
     pub(crate) fn text(&self, data: &Value) -> String {
         self.find(data)
             .into_iter()

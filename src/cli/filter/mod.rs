@@ -14,7 +14,7 @@ use self::jsonpath::{Path, Template};
 use crate::failure::{Done, Failure};
 use crate::output::{self, Format, cell};
 
-/// The filter of this process. Commands don't know of it: they print JSON.
+/// The output filter of this process. Commands just print JSON, and don't need to know about the filter.
 static INSTALLED: OnceLock<Filter> = OnceLock::new();
 
 // `grammar` rewrites the spellings of gh and kubectl into the hidden options.
@@ -46,7 +46,7 @@ fn column(text: &str) -> anyhow::Result<(String, Path)> {
 }
 
 impl Filter {
-    /// Applies it to all later output, and returns the format that commands must print.
+    /// Applies the filter to all later output, and returns the format that commands must print.
     pub fn install(self, format: Format) -> Result<Format, Failure> {
         if self == Filter::default() {
             return Ok(format);

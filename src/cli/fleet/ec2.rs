@@ -76,7 +76,7 @@ pub(crate) async fn ec2(client: &Client, format: Format, command: Ec2Command) ->
     }
 }
 
-/// Standard output has only the document, so that it can be given to IAM as it is.
+/// Prints the IAM policy. Standard output gets only the document, so that it can be given to IAM unchanged.
 async fn policy(client: &Client, format: Format, profile: &Name) -> Done {
     let needed = client.ec2_policy(profile.as_str()).await?;
     output::object(if format == Format::Table { Format::Json } else { format }, &needed.policy)?;

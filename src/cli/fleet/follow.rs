@@ -48,7 +48,7 @@ pub(super) async fn prune(client: &Client, format: Format, args: PruneArgs) -> D
     hosts.iter().try_for_each(|host| output::print_line(&format!("host/{host} {did}")))
 }
 
-/// The lines for `describe`.
+/// Returns the lines that `describe` prints about the inventory that a cluster follows.
 pub(crate) fn summary(cluster: &Name, state: &FollowState) -> Vec<String> {
     let mut lines = vec![match (&state.failure, state.listed) {
         (Some(why), _) => format!("its inventory can't be read: {why}"),

@@ -121,7 +121,8 @@ fn lacking_in<'a>(answer: &'a Reclaimed, other: &'a Reclaimed) -> impl Iterator<
         .filter(|machine| answer.machines.iter().all(|listed| listed.instance != machine.instance))
 }
 
-/// Says so if a restored control plane has machines to take back. `doctor` names them too, so a failure is not reported.
+/// Warns if a restored control plane has machines to reclaim. If the request fails, nothing is reported, because `doctor` lists these
+/// machines too.
 pub async fn warn_of_disowned_machines(client: &Client) {
     let mut trial = Reclaim::default();
     trial.dry_run = true;

@@ -1,4 +1,4 @@
-//! `nodes`, and its subcommand `import`, which takes in instances of EC2 that run already.
+//! `nodes`, and its subcommand `import`, which adds EC2 instances that are already running.
 
 use std::collections::BTreeSet;
 
@@ -119,7 +119,7 @@ pub(super) async fn given_or_only(
     }
 }
 
-/// [`given_or_only`] as a name.
+/// Like [`given_or_only`], but returns the result as a `Name`.
 pub(super) async fn name_given_or_only(
     client: &Client,
     kind: Kind,
@@ -128,7 +128,7 @@ pub(super) async fn name_given_or_only(
     Name::new(&given_or_only(client, kind, given).await?).map_err(|error| Failure::Failed(error.to_string()))
 }
 
-/// Documents for the instances that are none of the `known` hosts.
+/// Returns node documents for the instances that are not among the `known` hosts.
 fn new_nodes(instances: &[Ec2Instance], known: &[Value], cluster: &str, ssh_profile: &str) -> Vec<Value> {
     let mut taken: BTreeSet<String> = known.iter().map(|node| field(node, "name")).collect();
     let marks = known.iter().flat_map(|node| [&node["hostname"], &node["labels"][FollowedTag::INSTANCE]]);

@@ -15,7 +15,7 @@ use crate::output;
 use crate::output::{Column, Format, ago, cell, moment};
 use crate::values;
 
-/// The most columns of a graph.
+/// A graph is at most this many columns wide.
 const GRAPH_WIDTH: usize = 60;
 
 /// The cluster with the number of hosts, or a command.
@@ -174,7 +174,8 @@ pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> D
     show(format, &shown)
 }
 
-/// Adds the warnings and releases to the answer of a change. The change is made, so the command does not fail without them.
+/// Adds the warnings and releases to the response to a change. If they can't be read, the command still succeeds, because the change has
+/// already been made.
 async fn with_notes(client: &Client, changed: ClusterScaling) -> ClusterScaling {
     let read = client.scaling(changed.cluster.as_str()).await;
     let Ok(ClusterScaling { release, earlier_releases, warnings, given_up, .. }) = read else {
@@ -283,7 +284,7 @@ fn show_test(format: Format, tested: &ScalingTest) -> Done {
     show_forecast(&tested.forecast)
 }
 
-/// A graph of one of the two sizes. Both graphs have the same scale.
+/// Draws a graph of the size that `of` selects. The graphs of both sizes use the same scale.
 fn draw(sizes: &[TestedSize], of: fn(&TestedSize) -> u32) -> String {
     let top = sizes.iter().map(|size| size.nodes.max(size.real_nodes)).max().unwrap_or_default();
     let largest = |sizes: &[TestedSize]| sizes.iter().map(of).max().unwrap_or_default();

@@ -1,7 +1,7 @@
-//! `ssh`, `cp` and `ssh-config`: terminals and files of hosts, with the person's own OpenSSH.
+//! `ssh`, `cp` and `ssh-config` give access to the terminals and files of hosts through the user's own OpenSSH.
 //!
-//! OpenSSH starts `rscaler tunnel` (hidden) as its `ProxyCommand`. That joins its stdin and stdout with an SSH server in a peer, which
-//! leads to the host. So everything works as with any host, but the person needs no key of the host.
+//! OpenSSH starts the hidden command `rscaler tunnel` as its `ProxyCommand`. The tunnel connects its stdin and stdout to an SSH server in
+//! a peer, which forwards to the host. So everything works as with any other host, but the user needs no key for the host.
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -21,12 +21,13 @@ use rscaler_gateway::{ANY_USER, refuse_ssh};
 
 /// The name of the hidden command.
 pub(crate) const TUNNEL: &str = "tunnel";
-/// What the names of hosts end with in OpenSSH's configuration, so that they differ from the names of other hosts.
+/// Host names get this suffix in OpenSSH's configuration, so that they differ from the names of other hosts.
 const SUFFIX: &str = ".rscaler";
 /// How many bytes are passed on at once.
 const PIECE_BYTES: usize = 64 << 10;
 
-/// What OpenSSH needs to know. The peer's SSH server has a new host key each time; TLS and the token protect the connection.
+/// The options that are passed to OpenSSH. The peer's SSH server has a new host key each time, so TLS and the token protect the connection
+/// instead.
 const OPTIONS: [(&str, &str); 7] = [
     ("User", ANY_USER),
     ("StrictHostKeyChecking", "no"),
@@ -54,7 +55,7 @@ pub struct SshArgs {
     /// Keep each argument of the command as it is. Without this, the host's shell splits them again, as with OpenSSH
     #[arg(long)]
     quote: bool,
-    // For `exec -it`, as with kubectl. Standard input is always passed on.
+    // This flag is accepted so that `exec -it` works as in kubectl. It has no effect, because standard input is always passed on.
     #[arg(short = 'i', hide = true)]
     _interactive: bool,
     /// A command to run instead of the login shell, after `--`
@@ -100,7 +101,7 @@ pub(crate) fn ssh(at: &Where, args: SshArgs) -> Done {
     // Without `--`, `ssh` also looks for options after the host, where the command begins.
     ssh.args(["--", &format!("{}{SUFFIX}", args.node)]);
     if args.quote && args.command.len() > 1 {
-        // Only several words are quoted. A single word is passed on as a script, as `run` does.
+        // Quote the words only if there are several. A single word is passed on as a script, as `run` does.
         let words = args.command.iter().map(String::as_str);
         ssh.arg(shlex::try_join(words).map_err(|error| Failure::Usage(error.to_string()))?);
     } else {
@@ -127,7 +128,8 @@ pub(crate) fn cp(at: &Where, args: CpArgs) -> Done {
     replace_by(scp)
 }
 
-/// `web01:/tmp` as scp needs it. `None` for a path on this machine, which may have a colon after a slash.
+/// Converts a remote path such as `web01:/tmp` to the form that scp needs. Returns `None` for a local path, which may contain a colon
+/// after a slash.
 fn place(path: &str) -> Result<Option<String>, Failure> {
     match path.split_once(':') {
         Some((node, path)) if !node.contains('/') => {
@@ -190,7 +192,7 @@ pub(crate) fn config(at: &Where) -> Done {
     output::print_line(&text)
 }
 
-/// Runs the hidden command.
+/// Runs the hidden command `rscaler tunnel`.
 pub(crate) async fn tunnel(at: &Where, args: TunnelArgs) -> Done {
     let node = args.node.strip_suffix(SUFFIX).unwrap_or(&args.node);
     let opened = match connection::open_without_retries(at) {

@@ -1,4 +1,4 @@
-//! Errors for lines that can't be read. Each names a command that would work.
+//! Errors for command lines that can't be parsed. Each error suggests a command that would work.
 
 use std::ffi::OsString;
 

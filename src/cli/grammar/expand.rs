@@ -8,7 +8,7 @@ use super::words::{Meaning, Noun, PHRASES, is_for_all_kinds, synonyms};
 use crate::complete;
 use crate::objects::kind;
 
-/// Help lists the verbs of all kinds after the own verbs of a noun, which have lower numbers.
+/// The display order of the verbs that all kinds share. A noun's own verbs have lower numbers, so help lists them first.
 const SHARED_VERBS_ORDER: usize = 100;
 
 /// Lets the command of each noun be called by all names of the noun.
@@ -23,7 +23,7 @@ pub(super) fn add_names_of_nouns(tree: Command) -> Command {
     })
 }
 
-/// The tree in which this noun has all its verbs as subcommands.
+/// Returns the command tree with all verbs of this noun added as its subcommands.
 pub(super) fn with_verbs(tree: Command, noun: Noun) -> Command {
     let verbs =
         noun.shared_verbs(&tree).into_iter().filter_map(|(verb, meaning)| copy(&tree, &meaning, verb));
@@ -46,7 +46,7 @@ pub(super) fn with_verbs(tree: Command, noun: Noun) -> Command {
     }
 }
 
-/// A command with a short name, such as `ec2`, under the plural of its noun.
+/// Renames a command that has a short name, such as `ec2`, to the plural of its noun.
 fn renamed(command: Command, noun: Noun) -> Command {
     let short = noun.names().into_iter().find(|name| *name == command.get_name());
     command.name(noun.plural()).aliases(short)
@@ -103,7 +103,7 @@ fn with_first_word(tree: Command, first: &'static str) -> Command {
     let is_generic = is_for_all_kinds(&tree, first);
     let nouns = Noun::all().filter_map(|noun| {
         let meaning = noun.meaning(&tree, first, !matches!(first, "get" | "list" | "ls"))?;
-        // A command for all kinds offers its own nouns.
+        // A command that works on all kinds completes its nouns itself.
         if is_generic && (matches!(noun, Noun::Kind(_)) || matches!(meaning, Meaning::ForAllKinds(_))) {
             return None;
         }
@@ -128,7 +128,7 @@ fn add_synonyms(noun: Command) -> Command {
     })
 }
 
-/// The command that has this meaning, under another name.
+/// Returns a copy of the command that has this meaning, renamed to `name`.
 fn copy(tree: &Command, meaning: &Meaning, name: &'static str) -> Option<Command> {
     let words = meaning.words();
     let mut command = tree.find_subcommand(words.first()?)?;

@@ -17,7 +17,7 @@ pub const FLAGS: &[&[&str]] = &[
     &["--output", "--format", "-o"],
 ];
 
-/// Commands that start peers. Their `--labels`, `--nodes` and `--user` mean something else.
+/// The options of these commands get no synonyms. They start peers, and their `--labels`, `--nodes` and `--user` mean something else.
 const UNCHANGED: [&str; 4] = ["server", "init", "join", "demo"];
 
 pub(super) fn add_synonyms(command: Command) -> Command {

@@ -1,7 +1,7 @@
-//! The grammar of the command line: `NOUN VERB` or `VERB NOUN`, with the nouns in both numbers and the usual synonyms of verbs.
+//! The grammar of the command line is `NOUN VERB` or `VERB NOUN`. Nouns may be singular or plural, and verbs have their usual synonyms.
 //!
-//! clap knows each command once, under one spelling. [`parse`] first rewrites the other spellings into that one, so a new
-//! kind needs no entry here. [`words`] has the vocabulary, and [`rewrite`] the rules.
+//! clap knows each command once, under one spelling. [`parse`] first rewrites the other spellings into that one, so a new kind needs no
+//! entry here. [`words`] has the vocabulary, and [`rewrite`] the rules.
 
 mod errors;
 mod expand;
@@ -23,7 +23,7 @@ use self::rewrite::Rewritten;
 pub use self::words::{Noun, PHRASES, VERBS};
 use crate::output::Format;
 
-/// The commands that print names with `-o name`, beside all lists.
+/// These commands support `-o name`, in addition to all commands that print lists.
 const PRINT_NAMES: [&str; 3] = ["apply", "create", "delete"];
 
 /// Adds what all commands have in common: the other names of nouns and flags, and the layout of the help.
@@ -45,7 +45,7 @@ pub fn parse(mut tree: Command, line: Vec<OsString>) -> Result<ArgMatches, clap:
     Ok(matches)
 }
 
-/// Refuses `-o name` before a command runs whose result has no name. A new token, for example, would be lost.
+/// Refuses `-o name` before running a command whose result has no name. Otherwise a result such as a new token would be lost.
 fn check_format(matches: &ArgMatches) -> Result<(), clap::Error> {
     let mut commands = std::iter::successors(matches.subcommand(), |(_, inner)| inner.subcommand());
     let Some(first) = commands.next() else { return Ok(()) };

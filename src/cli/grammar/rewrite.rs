@@ -7,7 +7,7 @@ use clap::{Arg, Command};
 use super::errors;
 use super::words::{Meaning, Noun, PHRASES, is_for_all_kinds, synonyms};
 
-/// The formats of kubectl that are options here.
+/// These output formats of kubectl are rewritten to options, such as `--jsonpath=`.
 const FILTERS: [&str; 2] = ["jsonpath=", "custom-columns="];
 
 pub(super) enum Rewritten {
@@ -31,7 +31,7 @@ pub(super) fn rewrite(tree: &Command, line: Vec<OsString>) -> Result<Rewritten, 
         rest.push("--help".into());
         line = Line::read(tree, rest);
     }
-    // As in `logs 12`, a number alone is that of a run. Verbs that change something need the noun.
+    // A number without a noun means a run, as in `logs 12`. Verbs that change something still need the noun.
     if let (Some(verb), Some(number)) = (line.word(0), line.word(1))
         && matches!(synonyms(verb).first(), Some(&("get" | "show" | "describe" | "watch" | "wait")))
         && number.parse::<u64>().is_ok()
@@ -154,7 +154,7 @@ fn noun_alone(tree: &Command, noun: Noun, line: Line) -> Result<Rewritten, clap:
 /// Handles a verb without a noun, such as `rm -f fleet.yaml` or `ls all`. An unknown first word is an error.
 fn verb_alone(tree: &Command, line: &Line) -> Result<Vec<OsString>, clap::Error> {
     let word = line.word(0).unwrap_or_default();
-    // A verb of only one noun needs no noun: `approve 7`.
+    // If only one noun has this verb, the noun may be left out, as in `approve 7`.
     let meanings: Vec<Meaning> = Noun::all().filter_map(|noun| noun.meaning(tree, word, true)).collect();
     if let [only @ Meaning::Words(_)] = meanings.as_slice() {
         return Ok(line.replace(1, only.words()));
@@ -179,7 +179,7 @@ impl Line {
             match word.as_str() {
                 "--" => break,
                 "-h" | "--help" => line.asks_for_help = true,
-                // The spellings of gh and kubectl.
+                // Rewrite the options that are spelled as in gh and kubectl.
                 "--json" if line.has_fields_after(position) => {
                     line.all[position] = "--json-fields".into();
                     position += 1;
@@ -253,7 +253,7 @@ impl Line {
             .all(|(word, position)| self.all.get(position).is_some_and(|typed| typed == word))
     }
 
-    /// The line with other words instead of its first `count`. All options come after the new words.
+    /// Returns the line with its first `count` words replaced by `words`. All options come after the new words.
     fn replace(&self, count: usize, words: Vec<String>) -> Vec<OsString> {
         let is_replaced = |position: usize| self.words.iter().take(count).any(|(at, _)| *at == position);
         let rest = self.all.iter().enumerate().skip(1).filter(|(position, _)| !is_replaced(*position));
@@ -287,7 +287,8 @@ fn is_change(word: &str) -> bool {
     word.contains('=') || word.ends_with('-')
 }
 
-/// The option that is written like this, in a command or below it. A word such as `--limit=5` has its value, and is not found.
+/// Finds the option with this spelling in a command or its subcommands. A word that includes its value, such as `--limit=5`, is not
+/// matched.
 fn find_option<'a>(command: &'a Command, written: &str) -> Option<&'a Arg> {
     let own = command.get_arguments().find(|option| is_written_as(option, written));
     own.or_else(|| command.get_subcommands().find_map(|inner| find_option(inner, written)))

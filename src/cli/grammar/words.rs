@@ -48,7 +48,7 @@ pub const VERBS: &[&[&str]] = &[
     &["explain"],
 ];
 
-/// Verbs of one kind whose command is not below the kind's noun. The command gets the object as its next word.
+/// Verbs of a single kind that are implemented by a command outside that kind's noun. The command gets the object as its next word.
 const VERBS_OF_OTHER_COMMANDS: [(Kind, &str, &str); 14] = [
     (Kind::Node, "run", "run --host"),
     (Kind::Node, "test", "test-connection"),
@@ -107,18 +107,18 @@ pub const PHRASES: &[(&str, &str)] = &[
 pub enum Noun {
     /// A kind of configuration object.
     Kind(Kind),
-    /// Something that rscaler records, such as runs. It holds the plural.
+    /// Something that rscaler records, such as runs. The string is the plural of the noun.
     Record(&'static str),
 }
 
 /// The command that a noun and a verb stand for.
 #[derive(PartialEq, Debug)]
 pub(super) enum Meaning {
-    /// These words, followed by the rest of the line.
+    /// The command is these words, followed by the rest of the line.
     Words(Vec<String>),
-    /// This command, which takes the noun as its first argument.
+    /// The command works on all kinds, and takes the noun as its first argument.
     ForAllKinds(&'static str),
-    /// These words, which take `KIND/NAME` next.
+    /// The command is these words, followed by the object as `KIND/NAME`.
     Elsewhere(&'static str),
 }
 
@@ -148,7 +148,6 @@ fn takes_kind(command: &Command) -> bool {
 }
 
 impl Noun {
-    /// All nouns.
     pub fn all() -> impl Iterator<Item = Noun> {
         Kind::ALL.into_iter().map(Noun::Kind).chain(RECORDS.map(Noun::Record))
     }
@@ -176,7 +175,7 @@ impl Noun {
         self.names()[1]
     }
 
-    /// The command that has the noun's own verbs, or that lists it.
+    /// Returns the command that has the noun's own verbs as subcommands, or that lists the noun's items.
     pub(super) fn command(self, tree: &Command) -> Option<&Command> {
         match self {
             Noun::Record(plural) => tree.find_subcommand(plural),
@@ -243,7 +242,7 @@ impl Noun {
     /// The verbs of this noun that are not subcommands of its own command.
     pub(super) fn shared_verbs(self, tree: &Command) -> Vec<(&'static str, Meaning)> {
         let mut verbs: Vec<&str> = VERBS.iter().map(|names| names[0]).collect();
-        // These two only combine other verbs.
+        // `show` and `watch` are left out, because they only combine other verbs.
         verbs.retain(|verb| !["show", "watch"].contains(verb));
         verbs.extend(self.elsewhere().map(|(_, verb, _)| verb).filter(|verb| synonyms(verb).is_empty()));
         let meanings = verbs.into_iter().filter_map(|verb| Some((verb, self.meaning(tree, verb, true)?)));

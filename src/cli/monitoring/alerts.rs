@@ -134,7 +134,8 @@ fn hint_on_columns(selector: &str) -> Option<&'static str> {
     })
 }
 
-/// The alerts in this state. Those that were `shown` before and have ended follow once as `ok`, so that a watch reports their end.
+/// Returns the alerts in this state. Alerts that were `shown` before and have ended are appended once as `ok`, so that a watch reports
+/// their end.
 fn choose(mut alerts: Vec<Alert>, state: Option<&str>, shown: &mut Vec<Alert>) -> Vec<Alert> {
     let present: HashSet<String> = alerts.iter().map(name).collect();
     let (lasting, ended): (Vec<_>, Vec<_>) =

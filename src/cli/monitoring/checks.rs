@@ -12,7 +12,7 @@ use crate::output::{Column, Format, ago, cell, coloured};
 use crate::suggest::NameFilters;
 use crate::values;
 
-/// The most readings that are shown.
+/// The command shows at most this many readings.
 const SHOWN_MAX: usize = 10_000;
 
 #[derive(Args, Debug)]

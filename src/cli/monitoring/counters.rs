@@ -53,7 +53,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: CountersComman
     trial.failure.map_or(Ok(()), |_| Err(Failure::Status(1)))
 }
 
-/// A counter that fails or is refused does not keep the others from being tried.
+/// Tries each counter in the files. If one fails or is refused, the others are still tried.
 async fn try_files(client: &Client, format: Format, sources: &Sources, asked: &TryCounter) -> Done {
     let mut trials = Vec::new();
     let mut refused = 0;
@@ -93,7 +93,7 @@ async fn try_files(client: &Client, format: Format, sources: &Sources, asked: &T
     }
 }
 
-/// The place in the files, or else the option, that an error about the document at `position` points to.
+/// Returns the place in the files, or else the option, that caused an error about the document at `position`.
 fn place_of_error(sources: &Sources, position: usize, pointer: &str) -> String {
     let within = pointer.strip_prefix("/counter");
     within

@@ -75,7 +75,7 @@ impl Muted {
         }
     }
 
-    /// The name of its window. It is the same each time, so a second mute replaces the first.
+    /// Returns the name of the maintenance window for this mute. The name is the same each time, so a second mute replaces the first.
     fn window(&self) -> Result<String, Failure> {
         let (field, value) = self.field()?;
         let plain = format!("mute-{}-{value}", field.trim_start_matches("node_"));
@@ -102,7 +102,7 @@ pub(crate) async fn mute(client: &Client, format: Format, MuteArgs { what, optio
     put_window(client, format, &what.window()?, (field, value), options).await
 }
 
-/// Mutes with the window of this name. `field` says what it silences.
+/// Mutes by storing a maintenance window with this name. `field` says what the window silences.
 pub(super) async fn put_window(
     client: &Client,
     format: Format,
@@ -145,7 +145,7 @@ pub(super) async fn put_window(
     Ok(())
 }
 
-/// Whether each label that a selector asks for is one that some host has.
+/// Returns whether every label in the selector exists on some host.
 async fn are_of_nodes(client: &Client, selector: &str) -> Result<bool, Failure> {
     for (key, _) in selector.parse::<LabelSelector>().map_err(Failure::Usage)?.0 {
         if client.list::<Value>(Kind::Node, Some(&key), 1).await?.is_empty() {

@@ -11,7 +11,7 @@ use crate::csv;
 use crate::failure::Done;
 use crate::output::{self, Format, cell, printable};
 
-/// The most series that are drawn.
+/// At most this many series are drawn as graphs.
 const GRAPHS_MAX: usize = 20;
 /// About how many steps a range has without `--step`.
 const STEPS: i64 = 240;
@@ -19,9 +19,9 @@ const NAME: &str = "__name__";
 
 /// When an expression is evaluated. All times are in ms.
 pub(super) enum When {
-    /// At this time, or now.
+    /// The expression is evaluated once: at this time, or now if it is `None`.
     At(Option<i64>),
-    /// In a range, perhaps with a given step.
+    /// The expression is evaluated over a range, with an optional step.
     During(RangeInclusive<i64>, Option<i64>),
 }
 
@@ -69,7 +69,7 @@ pub(super) async fn show(
     let all = series_of(answer.data);
     if all.is_empty() {
         eprintln!("the result is empty");
-        // PromQL reads `disk-free` as a difference.
+        // PromQL parses a name such as `disk-free` as a subtraction.
         if Name::new(expression).is_ok() && expression.contains('-') {
             eprintln!(
                 "for the counter of this name, add --cluster or --host, or ask for '{{\"{expression}\"}}'"
@@ -108,7 +108,7 @@ fn series_of(result: PromqlResult) -> Vec<PromqlSeries> {
     }
 }
 
-/// The names of all labels in alphabetical order, but that of the metric first.
+/// Returns the names of all labels in alphabetical order, except that the label with the metric's name comes first.
 pub(crate) fn label_names(all: &[PromqlSeries]) -> Vec<&str> {
     let names: BTreeSet<&str> =
         all.iter().flat_map(|series| series.metric.keys()).map(String::as_str).collect();
@@ -117,7 +117,7 @@ pub(crate) fn label_names(all: &[PromqlSeries]) -> Vec<&str> {
     names
 }
 
-/// A time of the API in ms.
+/// Converts a time of the API from seconds to milliseconds.
 pub(crate) fn ms(seconds: f64) -> i64 {
     (seconds * 1000.0).round() as i64
 }
@@ -137,7 +137,7 @@ fn table_row(series: &PromqlSeries, names: &[&str]) -> Vec<String> {
     labels.chain(series.values.iter().map(|(_, value)| printable(value))).collect()
 }
 
-/// `up{job="linux", node="web01"}`
+/// Formats the title of a series, such as `up{job="linux", node="web01"}`.
 fn title(series: &PromqlSeries) -> String {
     let labels = series.metric.iter().filter(|(name, _)| *name != NAME);
     let labels: Vec<String> = labels.map(|(name, value)| format!("{name}={value:?}")).collect();
@@ -158,7 +158,7 @@ fn graph(series: &PromqlSeries, extremes: &[(f64, String, String)]) -> String {
     let extremes =
         extremes.iter().flat_map(|(at, min, max)| [finite_point(*at, min), finite_point(*at, max)]);
     let extremes: Vec<_> = extremes.flatten().collect();
-    // As with steps, the time of a value is not that of a sample, so no age is shown.
+    // No age is shown, because a value has the time of its evaluation step and not the time of a sample.
     let drawn = draw(&title(series), &points, &extremes, "", 0, 1);
     match series.values.len() - points.len() {
         0 => drawn,

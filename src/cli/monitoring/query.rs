@@ -232,9 +232,11 @@ fn list(series: &SeriesPoints) -> String {
     out
 }
 
-/// A graph of one row of bars, at most [`COLUMNS_MAX`] characters wide, with the range of its times and values. It also shows
-/// the age of the newest value at `now`, in ms; but not if there are steps, because the value of a step is made of
-/// samples from any moment of it. `extremes` are values that the series had between its points.
+/// Draws a graph as one row of bars, at most [`COLUMNS_MAX`] characters wide, with the range of its times and values. `extremes` are
+/// values that the series had between its points.
+///
+/// The graph also shows the age of the newest value at `now`, which is in ms. The age is left out if there are steps, because the value of
+/// a step combines samples from the whole step.
 pub(super) fn draw(
     title: &str,
     points: &[(i64, f64)],
@@ -284,7 +286,8 @@ pub(crate) fn bar(value: f64, least: f64, most: f64) -> char {
     BARS[((((value - least) / height) * 7.0).round() as usize).min(7)]
 }
 
-/// A value with five significant digits. It has more if it would look like a round number that it is not: `99.9996`.
+/// Formats a value with five significant digits. It uses more digits if the value would wrongly look like a round number, as `99.9996`
+/// would.
 pub(crate) fn figure(value: f64) -> String {
     (5..=7)
         .map(|digits| with_significant_digits(value, digits))

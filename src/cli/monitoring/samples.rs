@@ -1,4 +1,4 @@
-//! `samples`: deletes samples, and shows whose are kept and how much room they take.
+//! `samples` deletes samples, and shows which owners have stored samples and how much space they take.
 
 use clap::{Args, Subcommand};
 use rscaler_client::{Client, ITEMS_MAX};
@@ -113,7 +113,7 @@ fn some(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
 }
 
-/// One line with the figures, and one for each kind of shortage.
+/// Formats the storage use as one line of figures, and one more line for each kind of shortage.
 pub(crate) fn usage_text(usage: &SampleUsage) -> String {
     let max = usage.bytes_max.map(Size);
     let mut text = format!("samples: {}", Size(usage.bytes).rounded(max.unwrap_or(Size(1 << 20))));

@@ -84,13 +84,13 @@ const TEST_FIRINGS: &[Column<TestFiring>] = &[
     ("saw", |firing| fired_sample(&firing.evidence)),
 ];
 
-/// A cell for a trigger that has its live state.
+/// Formats a table cell from the live state that was added to a trigger's document.
 pub(crate) fn status_cell(trigger: &Value, cell: fn(&TriggerState) -> String) -> String {
     let status = TriggerState::deserialize(&trigger["status"]);
     status.map_or_else(|_| "-".to_string(), |status| cell(&status))
 }
 
-/// What `triggers list` prints of a trigger for programs.
+/// Returns the data that `triggers list` prints for a trigger in machine-readable formats.
 fn listed(trigger: &Value) -> Value {
     let mut listed = trigger["status"].clone();
     listed["name"] = trigger["name"].clone();
@@ -137,7 +137,7 @@ fn last_firings(state: &TriggerState) -> Vec<String> {
     state.firings.iter().filter(|firing| !is_of_series(firing)).map(last_fired).chain(of_series).collect()
 }
 
-/// What followed a firing: `, run 7 failed: ...`.
+/// Describes the run that followed a firing, such as `, run 7 failed: ...`.
 fn followed(firing: &TriggerFiring) -> String {
     let Some(run) = firing.run else {
         return firing.refused.as_ref().map(|why| format!(", no run followed: {why}")).unwrap_or_default();
@@ -149,7 +149,7 @@ fn followed(firing: &TriggerFiring) -> String {
     }
 }
 
-/// The newest of the last firings of a trigger, on any of its hosts, whose run failed.
+/// Looks at the last firing on each host, and returns the newest one whose run failed.
 pub(crate) fn failed_run(state: &TriggerState) -> Option<&TriggerFiring> {
     newest(state, |firing| firing.run_state == Some(RunState::Failed))
 }

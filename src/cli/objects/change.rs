@@ -247,7 +247,7 @@ async fn send(
     Ok(())
 }
 
-/// Prints what a patch would change. Only `apply` has a dry run in the API, so it gets the patched documents.
+/// Prints what a patch would change. The API has a dry run only for `apply`, so the documents are patched here and sent to `apply`.
 async fn preview(client: &Client, format: Format, objects: &[(Kind, Value)], patch: &Value) -> Done {
     let mut documents = Vec::new();
     for (kind, before) in objects {
@@ -336,7 +336,7 @@ pub(crate) fn fields_in(kind: Kind, words: &[String]) -> Result<Map<String, Valu
     Ok(fields.as_object().cloned().unwrap_or_default())
 }
 
-/// The tree of a value, which the schema of a kind turns into numbers and flags where fields take them.
+/// Converts a value to a document tree. The schema of a kind then turns its texts into numbers and booleans for the fields that take them.
 pub(crate) fn typed(value: &Value) -> Result<rscaler_documents::Node, Failure> {
     parse(&value.to_string())
 }

@@ -16,7 +16,7 @@ use crate::failure::{Done, Failure};
 use crate::output::{self, Format};
 use crate::{complete, confirm};
 
-/// The most objects that the question before a deletion names.
+/// The confirmation prompt before a deletion names at most this many objects.
 const NAMED_MAX: usize = 20;
 
 #[derive(Args, Debug)]
@@ -47,7 +47,7 @@ pub struct DeleteArgs {
     selection: Selection,
 }
 
-/// Runs `rscaler delete`. It stops at the first object that can't be deleted, unless a later object may be in the way.
+/// Runs `rscaler delete`. It stops at the first object that can't be deleted, unless the cause may be that a later object still uses it.
 pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) -> Done {
     let mut objects = match &args.kind {
         None => objects_of(&Sources::read(&args.files)?)?,
@@ -173,7 +173,7 @@ async fn simulate_deletion(
 async fn going_along(client: &Client, objects: &[(Kind, Name)]) -> String {
     let mut hosts = 0;
     for (_, cluster) in objects.iter().filter(|(kind, _)| *kind == Kind::Cluster) {
-        // The deletion itself reports a cluster that can't be read.
+        // If a cluster can't be read, ignore the error here. The deletion will report it.
         hosts += followed_hosts(client, cluster).await.map_or(0, |hosts| hosts.len());
     }
     if hosts == 0 {
@@ -213,7 +213,7 @@ pub(crate) async fn check_all_exist(client: &Client, objects: &[(Kind, Name)]) -
         return Ok(());
     }
     for (kind, name) in objects {
-        // The deletion itself reports all other errors.
+        // Ignore all other errors here. The deletion will report them.
         if let Err(error) = client.get::<Value>(*kind, name.as_str()).await
             && error.status() == Some(404)
         {

@@ -24,10 +24,10 @@ use crate::runs::{ListedTask, RUN_COLUMNS, TASK_COLUMNS, with_peers};
 const RUNS_MAX: usize = 5;
 const EVENTS_MAX: usize = 10;
 const CHANGES_MAX: usize = 15;
-/// The most lines of a document, and of a part of the state, in the text for people.
+/// The text output shows at most this many lines of a document, and of each part of the state.
 const LINES_MAX: usize = 60;
 const LINE_CHARS_MAX: usize = 200;
-/// The most names of one kind in the text for people.
+/// The text output shows at most this many names of one kind.
 const NAMES_MAX: usize = 12;
 
 /// An event or a firing, in the text for people.
@@ -139,7 +139,8 @@ async fn alerts_of(
     }
 }
 
-/// The firings on a host or in a cluster. Their events are about their triggers, so the object's own events lack them.
+/// Returns the newest firings on a host or in a cluster. They are read separately, because a firing is an event of its trigger and not of
+/// the host or cluster.
 async fn newest_firings(client: &Client, kind: Kind, name: &Name) -> Result<Option<Vec<Mark>>, Error> {
     if !matches!(kind, Kind::Node | Kind::Cluster) {
         return Ok(None);
@@ -182,7 +183,7 @@ async fn history_of(client: &Client, kind: Kind, name: &Name) -> Result<Option<V
     rscaler_client::host_history(client, name, CHANGES_MAX).await.map(Some)
 }
 
-/// The newest tasks of a host. People see them only if the peer is too old to have its history.
+/// Returns the newest tasks of a host. The text output shows them only if the peer is too old to provide the host's history.
 async fn newest_tasks(client: &Client, kind: Kind, name: &Name) -> Result<Option<Vec<ListedTask>>, Error> {
     if kind != Kind::Node {
         return Ok(None);
@@ -350,7 +351,8 @@ fn event_row(id: u64, at: &Time, by: &str, text: &str, message: &str) -> EventRo
     }
 }
 
-/// A host's history already shows the events of its runs, and the changes that people made.
+/// Returns whether the host's history already shows this event. The history includes the events of the host's runs, and the changes that
+/// people made.
 fn is_in_history(description: &Description, event: &Event) -> bool {
     description.history.is_some() && (event.run.is_some() || event.audit.is_some())
 }

@@ -31,7 +31,7 @@ pub struct EditArgs {
 
 /// The beginning of each comment that is added above the document.
 const NOTE: &str = "# ";
-/// What to do with the file in which an edit is kept.
+/// The advice that is printed when a refused edit is kept in a file.
 const APPLY: &str = "correct the file, and apply it with `rscaler apply -f`";
 const KEEP_NAME: &str =
     "give it its old name and kind again: `rscaler apply -f` would create a second object";

@@ -130,7 +130,7 @@ fn find<'a>(api: &'a Value, path: &str) -> anyhow::Result<Place<'a>> {
         let types = place.types();
         let mut inner = place.fields();
         inner.extend(&types);
-        // A field that only some types have can be named without its type, if they agree on it.
+        // A field that only some types have can be named without its type, if those types all define it alike.
         let owners: Vec<(&str, Place)> =
             types.iter().filter_map(|(name, place)| Some((*name, place.fields().remove(part)?))).collect();
         place = match (inner.get(part), owners.as_slice()) {
@@ -168,7 +168,7 @@ fn heading(field: &Explained) -> String {
     format!("{} ({}){note}", field.name, field.value)
 }
 
-/// The text in indented lines, each after a line break.
+/// Wraps the text into indented lines. Each line is preceded by a line break.
 fn wrapped(text: &str, indent: &str) -> String {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_whitespace() {
@@ -202,7 +202,7 @@ impl<'a> Place<'a> {
         all.filter(|one| one["type"] != "null").map(|one| self.at(one)).collect()
     }
 
-    /// The schema that this one stands for: a named schema, or the only one beside `null`.
+    /// Returns the schema that this one refers to: a named schema, or the only alternative besides `null`.
     fn target(self) -> Option<Place<'a>> {
         match (self.schema["$ref"].as_str(), self.alternatives().as_slice()) {
             (Some(path), _) => Some(self.at(&self.named[path.rsplit('/').next()?])),
@@ -211,7 +211,7 @@ impl<'a> Place<'a> {
         }
     }
 
-    /// The schemas of the objects that can stand here: alone, in a list, or in a map.
+    /// Returns the schemas of the objects that are allowed at this place, directly or in a list or a map.
     fn objects(self) -> Vec<Place<'a>> {
         if let Some(target) = self.target() {
             return target.objects();
@@ -275,7 +275,7 @@ impl<'a> Place<'a> {
         std::iter::successors(Some(self), |place| place.target())
     }
 
-    /// How the value is written.
+    /// Describes the form of the value, such as its type, for the heading of a field.
     fn form(self) -> String {
         match (self.schema["$ref"].as_str().and_then(|path| path.rsplit('/').next()), self.target()) {
             (Some("Span"), _) => return "duration".to_string(),

@@ -1,7 +1,7 @@
-//! `get all -o yaml`: the whole configuration as documents for `apply`.
+//! `get all -o yaml` exports the whole configuration as documents for `apply`.
 //!
-//! No API returns a secret, so an export has the objects without them. In the control plane that it came from, such a document
-//! keeps the stored value. Any other refuses it until the value is given.
+//! The API never returns secret values, so an export lacks them. If such a document is applied to the control plane that it came from, the
+//! stored value is kept. Any other control plane refuses the document until the value is given.
 
 use std::collections::BTreeSet;
 
@@ -80,7 +80,7 @@ pub(crate) async fn print(
     Ok(())
 }
 
-/// The hosts that come and go with the inventory of a cluster in these lists.
+/// Returns the hosts that the clusters in these lists add and remove automatically, because they follow an inventory.
 fn followed_hosts(lists: &[(Kind, Vec<Value>)]) -> BTreeSet<String> {
     let clusters: BTreeSet<String> = of_kind(lists, Kind::Cluster)
         .filter(|cluster| has_inventory(cluster))
@@ -104,7 +104,7 @@ fn is_followed(host: &Value, clusters: &BTreeSet<String>) -> bool {
     host["labels"][FollowedInventory::HOST].is_string() && clusters.contains(&field(host, "cluster"))
 }
 
-/// What the document of an object lacks, and what another control plane needs instead.
+/// Describes what an exported document lacks, and what must be supplied before another control plane accepts it.
 fn missing(kind: Kind, object: &Value) -> Option<String> {
     let name = field(object, "name");
     match kind {

@@ -84,7 +84,7 @@ impl Args for GivenFormat {
 }
 
 impl KindListArgs {
-    /// Prints the table of `get KIND`. Programs get `data` of each object, which has its live state.
+    /// Prints the table of `get KIND`. Machine-readable formats print the result of `data` for each object, which includes its live state.
     pub(crate) async fn print(
         &self,
         client: &Client,
@@ -264,7 +264,7 @@ async fn get_kinds(client: &Client, format: Format, args: &GetArgs) -> Done {
     for kind in args.kind.kinds.iter().copied() {
         match args.list.selection.try_list(client, kind).await {
             Ok(items) => lists.extend(items.map(|items| (kind, items))),
-            // A peer that does not know a kind yet has no such objects.
+            // If the peer is too old to know a kind, it has no objects of that kind.
             Err(Error::Problem(problem))
                 if problem.status == 404 && kind.info().level > rscaler_model::level::FIRST => {}
             Err(Error::Problem(problem)) if problem.status == 403 && kind.is_of_access() => {

@@ -11,11 +11,11 @@ use crate::output::{self, Column, Format, cell, moment, shortened};
 use crate::suggest::NameFilters;
 use crate::{complete, confirm};
 
-/// The most characters of the changed fields in a row of the table.
+/// A row of the table shows at most this many characters of the changed fields.
 const FIELDS_SHOWN_MAX: usize = 120;
 /// Deletions that follow each other this closely, in milliseconds, may be those of one `rscaler delete`.
 const SAME_COMMAND_MS: i64 = 5000;
-/// How many of the caller's changes are searched for such deletions.
+/// This many of the caller's changes are searched for deletions that came from one command.
 const DELETIONS_MAX: usize = 100;
 
 #[derive(Args, Debug)]

@@ -8,13 +8,13 @@ use crate::monitoring::triggers;
 use crate::output::{Column, ago, cell, coloured, field, moment, printable, shortened};
 use crate::runs;
 
-/// The most characters of a reason in the table of nodes.
+/// The table of nodes shows at most this many characters of a reason.
 const REASON_SHOWN_MAX: usize = 48;
 
 /// How many digits of a commit's hash are shown in tables.
 pub(super) const HASH_SHOWN: usize = 12;
 
-/// The most characters of a condition, a query or a failure in a table.
+/// A table shows at most this many characters of a condition, a query or a failure.
 const SOURCE_SHOWN_MAX: usize = 60;
 
 /// The fields that the control plane sets.
@@ -283,7 +283,7 @@ fn node_state(node: &Value) -> String {
     };
     let shown = shown + &live::remark(&node["status"]);
     match node["status"]["failure"]["detail"].as_str() {
-        // `rscaler checks` shows the whole reason.
+        // The reason is shortened here. `rscaler checks` shows all of it.
         Some(why) => format!("{shown}: {}", shortened(&printable(why), REASON_SHOWN_MAX)),
         None => shown,
     }

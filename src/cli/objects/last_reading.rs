@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use super::top::USAGES;
 use crate::failure::Failure;
 
-/// The time `at` and each of the [`USAGES`]. `None` if the host was not read within 30 days.
+/// Returns an object with the time of the last reading in `at`, and a value for each of the [`USAGES`]. Returns `None` if the host was not
+/// read within 30 days.
 pub(super) async fn last_reading(client: &Client, host: &str) -> Result<Option<Value>, Failure> {
     find(host, async |expression, at_ms| evaluate_on_peer(client, &expression, at_ms).await).await
 }
@@ -24,7 +25,7 @@ async fn evaluate_on_peer(
     Ok(samples.first().and_then(|sample| sample.value.1.parse().ok()))
 }
 
-/// `evaluate` gives the value of an expression at a time in ms, or now.
+/// Finds the last reading by calling `evaluate`, which returns the value of an expression at a time in ms, or now.
 async fn find(
     host: &str,
     evaluate: impl AsyncFn(String, Option<i64>) -> Result<Option<f64>, Failure>,

@@ -32,7 +32,7 @@ use super::failure::{Done, Failure, field_of};
 use super::output::{self, Format, cell, shortened};
 use sources::Sources;
 
-/// The most characters of a value that a dry run shows.
+/// A dry run shows at most this many characters of a value.
 const VALUE_SHOWN_MAX: usize = 100;
 /// How many characters of a long value are shown before the first one that differs.
 const CONTEXT_SHOWN: usize = 20;
@@ -118,7 +118,7 @@ pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> D
 fn print_applied(format: Format, answer: &ApplyAnswer) -> Done {
     warn(answer.changes.iter().flat_map(|change| &change.warnings));
     if format == Format::Name {
-        // The text of a new token is shown only once.
+        // Print the text of each new token now, because it can't be read again later.
         for (name, token) in
             answer.changes.iter().filter_map(|change| Some((&change.name, change.token.as_ref()?)))
         {

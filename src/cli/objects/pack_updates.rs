@@ -79,7 +79,7 @@ pub(crate) async fn set_pinned(client: &Client, args: PinArgs, is_pinned: bool) 
     Ok(())
 }
 
-/// Whether the pack has changed a field, and the object has not.
+/// Returns whether the pack has changed a field, and the object does not have that change yet.
 pub(crate) fn is_behind(object: &PackObject) -> bool {
     !object.outdated.is_empty() || !object.conflicts.is_empty()
 }

@@ -17,7 +17,7 @@ use crate::list;
 use crate::output::field;
 use crate::{complete, suggest, values};
 
-/// Kinds of Kubernetes without their last `s`, each with the closest noun of rscaler.
+/// Maps the names of Kubernetes kinds, without their final `s`, to the closest noun of rscaler.
 const OF_KUBERNETES: [(&[&str], &str); 5] = [
     (&["pod", "po"], "hosts"),
     (&["namespace", "n", "deployment", "deploy", "service", "svc"], "clusters"),
@@ -91,7 +91,7 @@ impl Subject {
         self.kinds[0]
     }
 
-    /// The objects that it names together with these further arguments, each `NAME` or `KIND/NAME`.
+    /// Returns the objects that this argument and the further arguments in `names` select. Each of those is `NAME` or `KIND/NAME`.
     pub(crate) fn objects(&self, names: &[String]) -> Result<Vec<(Kind, Name)>, Failure> {
         if self.kinds.len() > 1 && !names.is_empty() {
             return Err(Failure::Usage(
@@ -112,7 +112,7 @@ impl Subject {
         }
     }
 
-    /// The object that it names together with an optional further argument.
+    /// Returns the object that this argument and the optional `name` select.
     pub(crate) fn object(&self, name: Option<&String>) -> Result<Option<(Kind, Name)>, Failure> {
         let mut objects = self.objects(name.map(std::slice::from_ref).unwrap_or_default())?;
         if objects.len() > 1 {
@@ -182,7 +182,7 @@ impl Selection {
         client.get::<Value>(Kind::Cluster, cluster.as_str()).await.map(|_| ())
     }
 
-    /// The chosen objects of a kind. `None` if there is `--cluster`, and objects of this kind belong to no cluster.
+    /// Lists the selected objects of a kind. Returns `None` if `--cluster` is given but objects of this kind belong to no cluster.
     pub(crate) async fn try_list(&self, client: &Client, kind: Kind) -> Result<Option<Vec<Value>>, Error> {
         let label = self.label.as_deref();
         let Some(cluster) = &self.cluster else { return client.list(kind, label, ITEMS_MAX).await.map(Some) };
@@ -218,7 +218,7 @@ impl Selection {
         }
     }
 
-    /// The objects that are named, or else those that the options choose: without options, all of the kind.
+    /// Returns the named objects, or else those that the options select. Without names and options, it returns all objects of the kind.
     pub(crate) async fn objects(
         &self,
         client: &Client,
@@ -276,7 +276,7 @@ impl Selection {
     }
 }
 
-/// The names of the chosen objects. If there are none, it says so.
+/// Returns the names of the selected objects, and prints a message if there are none.
 fn names_of(kind: Kind, objects: &[Value]) -> Vec<(Kind, Name)> {
     if objects.is_empty() {
         eprintln!("no {} found", kind::plural(kind));
@@ -300,7 +300,7 @@ async fn is_shared(client: &Client, kind: Kind, object: &Value, cluster: &Name) 
         (Kind::MaintenanceWindow, Some(trigger)) => {
             names_other_clusters(&client.get::<Value>(Kind::Trigger, trigger).await?, cluster)
         }
-        // A window for labels applies in each cluster.
+        // A maintenance window that selects by labels applies to every cluster.
         (Kind::MaintenanceWindow, None) => object["cluster"].is_null() && object["node"].is_null(),
         _ => names_other_clusters(object, cluster),
     })

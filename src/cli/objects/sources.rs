@@ -1,4 +1,4 @@
-//! The files that `apply` reads. They know in which file and line a document and its fields are, so that errors can say it.
+//! The files that `apply` reads. The file and line of each document and field are remembered, so that errors can show them.
 
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use crate::failure::{Failure, field_of};
 pub(crate) struct Sources(Vec<Source>);
 
 struct Source {
-    /// Its path, as the user gave it.
+    /// The path of the file, as the user gave it.
     name: String,
     documents: Vec<Node>,
 }
@@ -86,8 +86,8 @@ impl Sources {
         None
     }
 
-    /// The place that a JSON pointer points at: `fleet.yaml:5: node web01: port`. For a missing field, it has the line of the
-    /// object that lacks the field.
+    /// Formats the place that a JSON pointer refers to, such as `fleet.yaml:5: node web01: port`. For a missing field, it gives the line
+    /// of the object that lacks the field.
     pub(crate) fn place(&self, pointer: &str) -> Option<String> {
         let pointer = pointer.strip_prefix('/')?;
         let (position, within) = pointer.split_at(pointer.find('/').unwrap_or(pointer.len()));

@@ -54,7 +54,7 @@ fn by_version(one: &str, other: &str) -> Ordering {
     parts(one).cmp(parts(other))
 }
 
-/// A number, a text, or null if it is not known.
+/// Returns the value of a cell as a number or a text, or null if it is unknown.
 fn value(row: &SummaryRow, column: &SummaryColumn) -> Value {
     match row.cells.get(&column.name) {
         Some(SummaryCell { number: Some(number), .. }) if number.fract() == 0.0 => json!(*number as i64),

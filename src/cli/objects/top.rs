@@ -1,4 +1,5 @@
-//! `top`: how busy and how full the hosts are now, and who uses a single one. With `--columns`, a [summary] of each.
+//! `top` shows the CPU, memory and disk usage of hosts, and for a single host what uses them. With `--columns`, it shows a [summary] of
+//! each host.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -30,7 +31,7 @@ const COLUMNS: &[Column<Value>] = &[
 ];
 /// How many firing triggers the state of a host names.
 const TRIGGERS_NAMED: usize = 3;
-/// The most silent hosts whose last reading is looked up. Each one needs its own queries.
+/// The last reading is looked up for at most this many hosts that have stopped reporting, because each needs its own queries.
 const SILENT_MAX: usize = 20;
 
 /// The lists of what uses a host's CPU and memory. Each entry has the field's name and the title of the first column.
@@ -244,7 +245,7 @@ async fn print_summary(client: &Client, format: Format, args: TopArgs, named: &[
     if args.csv { summary::print_csv(&table, options) } else { summary::print(&table, format, options) }
 }
 
-/// The programs, units or containers of a host, the busiest first. Their `cpu_cores` are the processors that they keep busy.
+/// Returns the programs, units or containers of a host, the busiest first. `cpu_cores` is the number of cores that each keeps busy.
 async fn users(client: &Client, host: &str, kind: &str, at: Option<Time>) -> Result<Vec<Value>, Failure> {
     let (label, cores, bytes) = if kind == "program" {
         let of_host = format!(r#"{{node="{host}"}}"#);
@@ -268,7 +269,8 @@ async fn users(client: &Client, host: &str, kind: &str, at: Option<Time>) -> Res
     Ok(rows.collect())
 }
 
-/// Orders by CPU in whole per cent of a core, then by memory. Below half a per cent, the memory says more than the CPU.
+/// Orders by CPU in whole per cent of a core, then by memory. The CPU is rounded because memory matters more for entries below half a per
+/// cent.
 fn usage_order([cores, bytes]: [Option<f64>; 2]) -> (u64, u64) {
     ((cores.unwrap_or_default() * 100.0).round() as u64, bytes.unwrap_or_default() as u64)
 }

@@ -35,7 +35,7 @@ pub struct WaitArgs {
     /// job or a schedule, the end of its newest run
     #[arg(long = "for", value_name = "CONDITION", value_parser = Condition::parse)]
     condition: Option<Condition>,
-    // This is the default. The flag is taken because kubectl needs it.
+    // This flag has no effect, because it is the default. It is accepted because kubectl requires it.
     #[arg(long = "all", hide = true, conflicts_with = "names")]
     _all: bool,
     #[command(flatten)]
@@ -56,7 +56,7 @@ impl Condition {
         let text = match text {
             "create" => return Ok(Condition::Created),
             "delete" => return Ok(Condition::Deleted),
-            // The spellings of kubectl.
+            // Translate the conditions that are spelled as in kubectl.
             _ if text.eq_ignore_ascii_case("condition=ready") => "state=ok".to_string(),
             _ => text.trim_start_matches("jsonpath=").replacen("condition=", "state=", 1),
         };
@@ -152,7 +152,7 @@ async fn holds(client: &Client, kind: Kind, names: &[Name], condition: &Conditio
     }
 }
 
-/// Returns when each of the clusters, or the cluster of each policy, has had the hosts in service that it should have.
+/// Waits until each of the clusters, or the cluster of each policy, has reached its desired number of hosts in service.
 async fn have_their_size(client: &Client, kind: Kind, names: &[Name]) -> Done {
     let mut last_printed = String::new();
     for name in names {

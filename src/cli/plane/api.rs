@@ -16,7 +16,7 @@ use crate::repeated::{self, Winner};
 
 /// The paths outside `/api`.
 const ROOT_PATHS: [&str; 3] = ["metrics", "healthz", "readyz"];
-/// A longer answer is printed as it arrives, without indentation.
+/// An answer that is longer than this is printed as it arrives, without indentation.
 const JSON_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Args, Debug)]
@@ -124,7 +124,8 @@ fn read_body(file: &std::path::Path) -> Result<Body, Failure> {
     Ok(serde_json::from_str(&text).map_or(Body::Yaml(text), Body::Json))
 }
 
-/// Prints an answer: JSON like that of other commands, and all else as it arrives. Returns the cursor of the next page.
+/// Sends a GET request and prints the answer. JSON is printed as other commands print it, and anything else as it arrives. Returns the
+/// cursor of the next page.
 async fn get(client: &Client, format: Format, path: &str) -> Result<Option<Value>, Failure> {
     let mut pieces = client.stream(path).await?;
     let mut held = Vec::new();

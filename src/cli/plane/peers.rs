@@ -168,7 +168,7 @@ async fn find(client: &Client, wanted: &str) -> Result<(u64, String), Failure> {
     Ok((peer.id, cell(&peer.name)))
 }
 
-/// Gives a peer no new work, and waits until it has none. Returns false if that takes longer than `within`.
+/// Stops giving a peer new work, and waits until its work has ended. Returns false if that takes longer than `within`.
 async fn drain_peer(client: &Client, id: u64, name: &str, within: Span) -> Result<bool, Failure> {
     client.drain_peer(id).await?;
     eprintln!(
@@ -177,7 +177,8 @@ async fn drain_peer(client: &Client, id: u64, name: &str, within: Span) -> Resul
     drain::wait(client, id, within.0).await
 }
 
-/// The tokens that are deleted together with a peer, because their text is on its disk: ` and token `admin` with it`.
+/// Returns text for the prompt that names the tokens which are deleted together with a peer, such as `` and token `admin` with it``. They
+/// are deleted because their text is stored on the peer's disk.
 async fn tokens_on_disk_of(client: &Client, peer: u64) -> Result<String, Failure> {
     let label = format!("{}={peer}", Token::PEER_LABEL);
     let tokens: Vec<Value> = client.list(Kind::Token, Some(&label), ITEMS_MAX).await?;

@@ -15,11 +15,11 @@ use crate::failure::{Done, Failure};
 use crate::output;
 use crate::output::{Column, Format, ago, cell};
 
-/// The most failing checks that are counted.
+/// The command counts at most this many failing checks.
 const FAILING_MAX: usize = 1000;
-/// The most runs that are counted.
+/// The command counts at most this many running runs.
 const RUNNING_MAX: usize = 100;
-/// The most events that are read, and the most of them that are shown.
+/// The command reads this many events, and shows only the newest notable ones.
 const EVENTS_READ: usize = 50;
 const EVENTS_SHOWN: usize = 10;
 const TROUBLES_SHOWN: usize = 20;
@@ -175,7 +175,7 @@ pub fn last_backup(status: &BackupStatus) -> String {
     format!("last good backup: {} ago, {}", ago(&last), place.as_deref().unwrap_or("by hand"))
 }
 
-/// A warning with its causes and advice if the control plane is unsteady; one line if it was only disturbed.
+/// Returns a warning with causes and advice if the control plane is unstable. If it only had some disturbances, it returns a single line.
 fn disturbances(steadiness: &Steadiness) -> Option<String> {
     let what = format!("{}, last {} ago", steadiness.message, ago(&steadiness.last?));
     if !steadiness.unsteady {
@@ -190,8 +190,8 @@ fn disturbances(steadiness: &Steadiness) -> Option<String> {
     Some(text)
 }
 
-/// The newest events that are worth showing. A peer begins to take work after each start; that is worth showing only if
-/// it was lost or drained before.
+/// Returns the newest events that are worth showing. Each peer reports after every start that it takes work again. That event is shown
+/// only if the peer was lost or drained before.
 fn notable_events(events: Vec<Event>) -> Vec<Event> {
     let notable = events.iter().enumerate().filter(|(position, event)| {
         event.kind != EventType::PeerStarted || was_away(event.peer, &events[position + 1..])
@@ -204,13 +204,13 @@ fn was_away(peer: Option<u64>, older: &[Event]) -> bool {
     before.is_some_and(|event| matches!(event.kind, EventType::PeerLost | EventType::PeerChanged))
 }
 
-/// `web-busy (run 7)`, if the run that followed the last firing of the trigger failed.
+/// Returns a text such as `web-busy (run 7)` if the run that followed the trigger's last firing has failed.
 fn last_run_failed(state: &TriggerState) -> Option<String> {
     let firing = crate::monitoring::triggers::failed_run(state)?;
     Some(format!("{} (run {})", state.trigger, cell(&firing.run)))
 }
 
-/// Fails if there is no leader: what was shown may be old then.
+/// Fails if there is no leader, because the data that was shown may then be out of date.
 pub fn check_leader(peers: &[Peer]) -> Done {
     if peers.iter().any(|peer| peer.role == PeerRole::Leader) {
         return Ok(());

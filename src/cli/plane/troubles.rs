@@ -1,4 +1,5 @@
-//! The list of troubles, also from a peer that is not upgraded yet. `status` and `doctor` are needed most during an upgrade.
+//! Reads the list of troubles. This also works with a peer that is not upgraded yet, because `status` and `doctor` are needed most during
+//! an upgrade.
 
 use rscaler_client::{CheckFilter, Client, Error};
 use rscaler_types::{DiagnosisStatus, Name, Trouble};

@@ -42,7 +42,8 @@ pub(crate) fn complete_with_secrets(
     Ok(with)
 }
 
-/// Adds the values of required parameters that are not `given`, by asking for them. Without a terminal, the API says what is missing.
+/// Asks the user for the required parameters that are not `given`, and adds their values. Without a terminal it asks nothing, and the API
+/// reports what is missing.
 pub(crate) fn complete<'a>(
     given: Vec<(String, String)>,
     parameters: impl IntoIterator<Item = &'a Parameter>,

@@ -28,7 +28,7 @@ impl CommonAnswers {
         self.0.contains_key(&subject(task, question))
     }
 
-    /// Remembers the answer of this task for the others. Without a text, they get their own answers.
+    /// Remembers this task's answer for the other tasks with the same question. If `text` is `None`, each task gets its own answer.
     pub(crate) fn decide(&mut self, task: &Task, question: &Question, text: Option<&String>) {
         let decision = text.map_or(Decision::Separate, |text| Decision::Common {
             text: text.clone(),

@@ -22,12 +22,12 @@ use crate::output::{cell, printable, value};
 /// each other quickly.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// The most tasks whose output is followed at once, because a peer limits the open streams of a caller. The output of
-/// more tasks is printed when others have ended.
+/// The output of at most this many tasks is followed at once, because a peer limits the open streams of a caller. The output of further
+/// tasks is printed when others have ended.
 const FOLLOWED_MAX: usize = 64;
 /// How long to wait if a peer refuses another stream. No output is lost meanwhile, because peers keep it.
 const STREAM_LIMIT_PAUSE: Duration = Duration::from_secs(2);
-/// How many tasks may be created between the reading of a run and that of its tasks, before all tasks have to be read.
+/// A run and its tasks are read in separate requests. If more than this many tasks are created in between, all tasks have to be read.
 const NEWER_TASKS_MAX: usize = 32;
 
 /// How the output of a run is printed.
@@ -54,7 +54,7 @@ pub(crate) async fn run(client: &Client, id: u64, layout: Layout) -> Result<Run,
     let mut followed = BTreeSet::new();
     let mut readers: JoinSet<Done> = JoinSet::new();
     let places = Arc::new(Semaphore::new(FOLLOWED_MAX));
-    // The first error. The output of the other tasks is printed nevertheless.
+    // This holds the first error. The output of the other tasks is still printed after it.
     let mut read = Ok(());
     let mut pauses = pauses();
     let mut questions = Questions::new(client);
@@ -90,7 +90,7 @@ pub(crate) async fn run(client: &Client, id: u64, layout: Layout) -> Result<Run,
         tasks.iter().for_each(|task| report_repeated_attempts(task, &mut reported_attempts));
         ended = last_ended(&run, &tasks).unwrap_or(ended);
         let is_held_anew = std::mem::replace(&mut held, why_held(&run)) != held;
-        // The reason for a wait belongs below the output of the steps before it.
+        // Print the reason for a wait only after the output of the steps before it.
         let is_between_steps = is_held_anew && tasks.iter().all(|task| task.state.is_final());
         read = read.and(join(&mut readers, over || is_between_steps).await?);
         if is_held_anew && let Some(why) = &held {
@@ -103,7 +103,8 @@ pub(crate) async fn run(client: &Client, id: u64, layout: Layout) -> Result<Run,
     }
 }
 
-/// Prints a line for each attempt that has run, and that is followed by another. `reported` has the tasks and attempts printed so far.
+/// Prints a line for each attempt that has ended and is followed by a retry. `reported` holds the tasks and attempts that were already
+/// printed.
 fn report_repeated_attempts(task: &Task, reported: &mut BTreeSet<(u64, u32)>) {
     for Attempt { attempt, started, state, exit_code, reason, .. } in &task.history {
         let is_repeated = *attempt < task.attempt || !task.state.is_final();
@@ -123,7 +124,8 @@ fn report_repeated_attempts(task: &Task, reported: &mut BTreeSet<(u64, u32)>) {
     }
 }
 
-/// The tasks of this reading of a run whose numbers are above `ended`, newest first. A long rollout has too many to read all each time.
+/// Returns the tasks of this snapshot of a run whose numbers are above `ended`, newest first. A long rollout has too many tasks to read
+/// them all each time.
 async fn tasks_after(client: &Client, run: &Run, ended: u64) -> Result<Vec<Task>, Failure> {
     let wanted: BTreeSet<u64> =
         run.steps.iter().flat_map(|step| &step.tasks).copied().filter(|id| *id > ended).collect();
@@ -137,7 +139,8 @@ async fn tasks_after(client: &Client, run: &Run, ended: u64) -> Result<Vec<Task>
     Ok(tasks)
 }
 
-/// Splits tasks, oldest first, into those of a step, or in a rollout into those of a step on the hosts of one batch.
+/// Splits tasks, which are sorted oldest first, into one group for each step. In a rollout, there is one group for each step of each
+/// batch.
 pub(super) fn groups<'a>(run: &'a Run, tasks: &'a [Task]) -> impl Iterator<Item = &'a [Task]> {
     let hosts = run.rollout.iter().flat_map(|rollout| &rollout.hosts);
     let batches: BTreeMap<_, _> = hosts.map(|host| (&host.node, host.batch)).collect();
@@ -150,7 +153,7 @@ pub(super) fn groups<'a>(run: &'a Run, tasks: &'a [Task]) -> impl Iterator<Item 
     })
 }
 
-/// The number of the last task of the leading groups that have ended.
+/// Finds the groups at the start of the list that have ended completely, and returns the number of their last task.
 fn last_ended(run: &Run, tasks: &[Task]) -> Option<u64> {
     let ended = groups(run, tasks).take_while(|group| group.iter().all(|task| task.state.is_final()));
     Some(ended.last()?.last()?.id)

@@ -11,12 +11,13 @@ pub(super) struct Headings {
     /// The first task of the last group that got a heading.
     task: u64,
     batch: u32,
-    /// The hosts of the last rollback. Empty if its task had them all.
+    /// The hosts of the last rollback. The list is empty if a single task covered all of them.
     rolled_back: Option<Vec<Name>>,
 }
 
 impl Headings {
-    /// The lines before the output of a group of tasks. `None` if it needs none, has got them already, or has not begun.
+    /// Returns the headings to print before the output of a group of tasks. Returns `None` if the group needs no headings, already has
+    /// them, or has not begun.
     pub(super) fn before(&mut self, run: &Run, group: &[Task]) -> Option<Vec<String>> {
         let first = group.first().filter(|first| first.id > self.task)?;
         if group.iter().all(|task| task.started.is_none()) {
@@ -67,7 +68,8 @@ impl Headings {
     }
 }
 
-/// The batch of a task's host. For a task that has several hosts or none, it is known only if its step had one in each batch.
+/// Returns the batch of a task's host. If the task has several hosts or none, the batch is known only if its step had one task in each
+/// batch.
 fn batch_of(run: &Run, rollout: &Rollout, task: &Task) -> Option<u32> {
     if let Some(node) = &task.node {
         return Some(rollout.hosts.iter().find(|host| host.node == *node)?.batch);

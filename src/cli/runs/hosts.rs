@@ -5,7 +5,7 @@ use rscaler_types::{Kind, Labels, Name};
 
 use crate::{complete, values};
 
-/// The most names in a line about a run.
+/// A line about a run names at most this many hosts.
 const NAMED_MAX: usize = 50;
 
 // The options of `run` and `jobs run`.
@@ -33,7 +33,7 @@ impl HostChoice {
         Labels(self.labels.clone().unwrap_or_default())
     }
 
-    /// Whether it chooses hosts, and does not only leave some out.
+    /// Returns whether the options select hosts, as opposed to only excluding some.
     pub(super) fn includes(&self) -> bool {
         !self.node.is_empty() || self.labels.is_some()
     }

@@ -59,7 +59,7 @@ pub struct StartArgs {
     /// Do not wait for the run to end; print its number
     #[arg(long, conflicts_with = "dry_run")]
     detach: bool,
-    // Waiting is the default here. The flag is taken because `schedules run` has it.
+    // This flag has no effect, because waiting is the default here. It is accepted because `schedules run` has it.
     #[arg(long = "wait", hide = true, conflicts_with = "detach")]
     _wait: bool,
 }
@@ -132,7 +132,7 @@ fn needs_one_host(job: &Job) -> bool {
     })
 }
 
-/// The parameters of a job that no result of a step fills. One is required if an action needs it.
+/// Returns the parameters of a job that are not filled by the result of a step. A parameter is required if an action requires it.
 async fn parameters_of(client: &Client, job: Job) -> Vec<Parameter> {
     let mut parameters = job.parameters;
     for step in &job.steps {

@@ -78,7 +78,7 @@ impl LocalScript {
         self.tool().is_some()
     }
 
-    /// Chooses the files, and says which they are. `None` if no script is given.
+    /// Chooses the files to send, and prints which they are. Returns `None` if no script is given.
     pub(super) fn files(&self) -> Result<Option<Files>, Failure> {
         let Some((_, script)) = self.tool() else { return Ok(None) };
         let files = self.choose_files(script);
@@ -107,7 +107,7 @@ impl LocalScript {
                 root.display()
             )));
         }
-        // The files are read before anything is printed, because the output may go to a log among them.
+        // Read the files before printing anything, because the output may be redirected to a log file that is among them.
         let pieces = pack::pack(&root, &entries)?;
         if is_alone {
             eprintln!(
@@ -130,7 +130,8 @@ impl LocalScript {
         Ok(Files { script, pieces })
     }
 
-    /// The directory of a script. For a manifest in `manifests`, that is the one above, where Puppet has its modules and data.
+    /// Returns the directory of a script. For a manifest in `manifests`, it returns the parent directory, where Puppet keeps its modules
+    /// and data.
     fn directory_of<'a>(&self, script: &'a Path) -> &'a Path {
         let directory = script.parent().unwrap_or(script);
         match directory.parent() {
@@ -211,7 +212,7 @@ fn is_shared(directory: &Path) -> io::Result<bool> {
     Ok(is_sticky || home.is_some_and(|home| home.starts_with(directory)) || directory.parent().is_none())
 }
 
-/// The entries below `root` that are `named`, and unless the script is sent alone, all that Git does not ignore.
+/// Lists the `named` entries below `root`. Unless the script is sent alone, it also lists all entries that Git does not ignore.
 fn list(root: &Path, named: &[PathBuf], is_alone: bool) -> io::Result<Listing> {
     let mut ignored = if is_alone { None } else { Some(Ignored::in_checkout(root)?) };
     let mut ignored_directories: Vec<PathBuf> = Vec::new();

@@ -170,7 +170,7 @@ fn name_of(text: &str) -> Result<Name, Failure> {
     values::name(text).map_err(|why| Failure::Usage(format!("`{text}`: {why}")))
 }
 
-/// The one kind that has an object of this name.
+/// Returns the kind that has an object with this name. Fails unless there is exactly one such kind.
 async fn only_kind_with(client: &Client, text: &str) -> Result<Noun, Failure> {
     let name = name_of(text)?;
     let mut found = Vec::new();

@@ -1,4 +1,4 @@
-//! `runs` and `tasks`: lists, details and output of past and present ones; cancelling and repeating them.
+//! `runs` and `tasks` list past and current runs and tasks, show their details and output, and cancel or repeat them.
 
 pub(super) mod arguments;
 pub(super) mod common_answers;
@@ -38,9 +38,9 @@ use super::output::{self, Column, Format, ago, cell, coloured, printable, shorte
 use super::suggest::NameFilters;
 use super::values;
 
-/// The type of the step and the task that stand for a session.
+/// A terminal session is recorded as a step and a task of this type.
 const SESSION: &str = "terminal";
-/// The most characters of a selector in the table of runs.
+/// The table of runs shows at most this many characters of a selector.
 const SELECTOR_SHOWN_MAX: usize = 40;
 
 /// What can be done with runs.
@@ -64,10 +64,10 @@ pub enum RunsCommand {
         timeout: run::Timeout,
         #[command(flatten)]
         streams: Streams,
-        // This is the default. The option is taken because `wait` has it for other nouns.
+        // This option has no effect, because it is the default. It is accepted because `wait` has it for other nouns.
         #[arg(long = "for", hide = true, value_parser = ["state=succeeded", "condition=complete"], ignore_case = true)]
         _condition: Option<String>,
-        // This is the default. The flag is taken because gh needs it.
+        // This flag has no effect, because it is the default. It is accepted because gh requires it.
         #[arg(long = "exit-status", hide = true)]
         _exit_status: bool,
     },
@@ -307,7 +307,8 @@ pub(crate) fn state(state: &impl Serialize) -> String {
     }
 }
 
-/// The outcome of a release, and why a run waits or has failed, or else how far its rollout has come.
+/// Describes the outcome of a release, and why a run waits or has failed. If there is no such reason, it describes the progress of the
+/// rollout.
 fn reason(run: &Run) -> String {
     let rollout = run.rollout.as_ref().filter(|rollout| run.state == RunState::Running && rollout.total > 0);
     let progress = rollout.map(|rollout| {

@@ -1,4 +1,4 @@
-//! What a job would do, for people.
+//! Formats the plan of a job, which shows what the job would do.
 
 use rscaler_types::{Argument, JobPlan, JobRequest, PlannedStep, Target, When};
 
@@ -30,7 +30,7 @@ pub(super) fn lines(plan: &JobPlan, request: &JobRequest) -> Vec<String> {
     lines
 }
 
-/// The result of `--dry-run`: it fails if a step would.
+/// Returns the result of `--dry-run`, which is a failure if any step would fail.
 pub(super) fn exit_status(plan: &JobPlan) -> Done {
     let would_fail = plan.steps.iter().any(|step| step.problem.is_some() && !step.skipped);
     if would_fail { Err(Failure::Status(1)) } else { Ok(()) }
@@ -77,7 +77,7 @@ fn left_out(step: &PlannedStep) -> impl Iterator<Item = String> {
     step.left_out.iter().map(|host| format!("not on {}: {}", host.node, printable(&host.reason)))
 }
 
-/// A step that has all hosts of the batches.
+/// Returns the step of the batches that has the most hosts. Its hosts are taken as those of the batches.
 fn widest_batch_step(plan: &JobPlan) -> Option<&PlannedStep> {
     let steps = plan.batch_steps.iter().filter_map(|index| plan.steps.get(*index as usize));
     steps.max_by_key(|step| (step.count, step.left_out.len()))

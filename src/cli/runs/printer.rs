@@ -124,7 +124,7 @@ impl Channel {
         if self.to == Stream::Stdout {
             return output::bytes(bytes);
         }
-        // A closed standard error must not cut standard output short.
+        // Ignore errors, so that standard output continues even if standard error is closed.
         let _ = std::io::stderr().write_all(bytes);
         Ok(())
     }
@@ -150,7 +150,7 @@ fn warn_of_mix(prefix: Option<&str>) {
         FileType::Fifo => prefix.is_none(),
         _ => false,
     };
-    // With `2>&1`, the mix is wanted.
+    // Don't warn if both streams go to the same place, as with `2>&1`, because the user wants them mixed.
     let is_wanted = out.st_dev == err.st_dev && out.st_ino == err.st_ino;
     if is_data && !is_wanted {
         WARNING.call_once(|| {
@@ -182,7 +182,7 @@ fn last_lines(text: &[u8], count: usize) -> &[u8] {
     &text[text.len() - bytes..]
 }
 
-/// Adds the prefix to each line, and escapes control characters but those that set colours. Colours end with their line.
+/// Adds the prefix to each line, and escapes control characters, except those that set colours. Colours are reset at the end of each line.
 fn for_terminal(prefix: &str, lines: &[u8]) -> String {
     let mut shown = String::new();
     for line in String::from_utf8_lossy(lines).lines() {

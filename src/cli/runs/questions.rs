@@ -102,7 +102,7 @@ fn print_failure(done: Done) {
     }
 }
 
-/// Asks what a task wants to know, until it is dropped or fails.
+/// Shows the user the questions of a task and passes on the answers, until the future is dropped or an error occurs.
 pub(crate) async fn watch(client: &Client, task: u64) -> Failure {
     let mut questions = Questions::new(client);
     loop {

@@ -17,7 +17,7 @@ use crate::list::{List, ListOptions};
 use crate::output::{self, Column, Format, ago, cell, printable, shortened};
 use crate::{complete, values};
 
-/// The most characters of the values in a table.
+/// A table shows at most this many characters of a release's values.
 const VALUES_SHOWN_MAX: usize = 60;
 
 #[derive(Args, Debug)]

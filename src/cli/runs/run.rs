@@ -26,7 +26,7 @@ use crate::output::Format;
 use crate::values;
 use crate::values::Percentage;
 
-/// With more hosts than this, the person is asked first.
+/// If a run has more hosts than this, the user is asked for confirmation first.
 const HOSTS_WITHOUT_CONFIRMATION_MAX: usize = 10;
 
 #[derive(Args, Debug)]
@@ -92,7 +92,7 @@ pub struct RunArgs {
     /// Do not wait for the run to end; print its number
     #[arg(long)]
     detach: bool,
-    // Waiting is the default here. The flag is taken because `schedules run` has it.
+    // This flag has no effect, because waiting is the default here. It is accepted because `schedules run` has it.
     #[arg(long = "wait", hide = true, conflicts_with = "detach")]
     _wait: bool,
     /// The command and its arguments, after `--`
@@ -267,7 +267,7 @@ fn has_unread_input() -> bool {
     !input.is_terminal() && is_at_start && rustix::io::ioctl_fionread(&input).is_ok_and(|bytes| bytes > 0)
 }
 
-/// A saved action. If it can't be read, the request to run it says why.
+/// Reads a saved action. Errors are ignored here, because the request that runs the action reports them.
 pub(super) async fn action(client: &Client, name: &Name) -> Option<Action> {
     Some(client.get::<Resource<Action>>(Kind::Action, name.as_str()).await.ok()?.spec)
 }
@@ -416,8 +416,8 @@ async fn interrupted(terminate: &mut tokio::signal::unix::Signal) -> u8 {
     }
 }
 
-/// Waits until a run ends, and prints its output: as a table as it is written, as JSON or YAML when the run has ended.
-/// Fails with the exit status of the worst task.
+/// Waits until a run ends, and prints its output. The table format prints it as it is written; JSON and YAML print it when the run has
+/// ended. Fails with the highest exit status of the tasks.
 pub(crate) async fn show(client: &Client, format: Format, id: u64, layout: Layout) -> Done {
     let run = match format {
         Format::Table => follow::run(client, id, layout).await?,

@@ -1,4 +1,4 @@
-//! What has become of a run, its tasks and its hosts, in words and as an exit status.
+//! Reports the outcome of a run, its tasks and its hosts, as text and as an exit status.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
@@ -83,7 +83,7 @@ fn failure_in_step(task: &Task) -> String {
     format!("{}: {} in step {}{}", subject(task), cell(&task.state), task.step + 1, why.unwrap_or_default())
 }
 
-/// A line for each host that a step has left out, one about the hosts that are yet to come, and the run's warnings.
+/// Returns a line for each host that a step has skipped, a line about the hosts that the run has not reached yet, and the run's warnings.
 pub(super) fn left_out(run: &Run) -> impl Iterator<Item = String> {
     let named = run
         .left_out
@@ -94,7 +94,8 @@ pub(super) fn left_out(run: &Run) -> impl Iterator<Item = String> {
     named.chain(more).chain(run.for_new_machines.as_deref().map(printable)).chain(warnings)
 }
 
-/// For a rollout, a line for each outcome with its hosts. The outcomes that need a person come last, before the hosts that it has not reached.
+/// For a rollout, returns a line for each outcome with its hosts. The outcomes that need a person's attention come after the others,
+/// followed only by the hosts that the rollout has not reached.
 pub(super) fn by_host(run: &Run) -> Vec<String> {
     let Some(rollout) = &run.rollout else { return Vec::new() };
     let mut outcomes = BTreeMap::<(u8, &str), Vec<&Name>>::new();

@@ -24,17 +24,17 @@ use crate::jmx::JmxReader;
 use crate::plan::Job;
 use crate::read_result::{Failure, ReadResult};
 
-/// A counter, ready to be read.
+/// A counter of type `jvm`, prepared for reading.
 #[derive(Debug)]
 pub(crate) struct Jvm {
     counter: JvmCounter,
     builtin: Builtin,
-    /// Compiled for the first reading, because the state is locked while this is made. An error if another release has accepted a
-    /// pattern that this one can't compile.
+    /// The rules are compiled at the first reading, because the state is locked while this struct is created. This holds an error if
+    /// another release has accepted a pattern that this release can't compile.
     rules: OnceCell<Result<Arc<Rules>, String>>,
 }
 
-/// For each JVM of a node: when it has started, and the labels that say which Java that run is.
+/// Remembers, for each JVM of a node, its start time and the labels that identify the Java version of that process.
 #[derive(Default)]
 pub(crate) struct Runtimes(Mutex<HashMap<Name, (f64, Labels)>>);
 
@@ -171,7 +171,8 @@ impl Runtimes {
     }
 }
 
-/// A single attribute that hangs only cuts a reading short. So a reading that times out has had no answer at all.
+/// Converts a fault into a failure. A single attribute that hangs only shortens a reading, so a timeout means that the JVM did not answer
+/// at all.
 fn failure(reader: &JmxReader, jvm: &Name, fault: Fault) -> Failure {
     if fault.kind != FaultKind::TimedOut {
         return reader.failure(jvm, &fault);

@@ -17,7 +17,7 @@ use crate::read_result::Measured;
 /// Makes the keys for one reading.
 pub(super) struct Keys {
     own: Arc<str>,
-    /// The target of the last sample that had its own. Those of one target follow each other, and share its text.
+    /// The target of the last sample that named its own target. The samples of one target are adjacent, so they can share this string.
     last: Arc<str>,
     text: String,
 }
@@ -30,7 +30,7 @@ impl Keys {
         Keys { last: Arc::clone(&own), own, text }
     }
 
-    /// A sample of the target that was read. `None` if no series can have these labels.
+    /// Builds a sample of the target that was read. Returns `None` if these labels are not valid for a series.
     pub(super) fn measured(&mut self, labels: &Labels, value: f64, at: Option<i64>) -> Option<Measured> {
         self.text.clear();
         write_label_set(labels, &mut self.text);
@@ -105,7 +105,7 @@ fn write_label_set(labels: &Labels, out: &mut String) {
     write_set(labels.name(), &mut labels.iter().filter(|(name, _)| *name != NAME).collect::<Vec<_>>(), out);
 }
 
-/// Puts `exported_` before the labels with these names, as often as it takes to find a free name.
+/// Adds the prefix `exported_` to the labels with these names. The prefix is repeated until the name is free.
 pub(super) fn exported(labels: &Labels, taken: &[&str]) -> Labels {
     let renamed: Vec<_> = labels
         .iter()
@@ -126,7 +126,7 @@ pub(super) fn needs_relabelling(counter: &ScrapeCounter) -> bool {
     counter.options().honor_labels || !counter.filter.relabelling().rules().is_empty()
 }
 
-/// Does what Prometheus does between a scrape and its storage. `target` has the [`TARGET_LABELS`] of what was read.
+/// Relabels the samples, as Prometheus does before it stores a scrape. `target` has the [`TARGET_LABELS`] of the target that was read.
 pub(super) fn relabel(counter: &ScrapeCounter, target: &Labels, mut exposed: Exposed) -> Exposed {
     let taken: &[&str] = if counter.options().honor_labels { &["node", "cluster"] } else { &TARGET_LABELS };
     let mut seen = HashSet::new();
@@ -139,7 +139,8 @@ pub(super) fn relabel(counter: &ScrapeCounter, target: &Labels, mut exposed: Exp
         let ours = target.iter().filter(|(name, _)| !(disowns && *name == "instance"));
         let all = Labels::new(ours.chain(exported(&labels, taken).iter()));
         let Some(all) = counter.filter.relabelling().apply(all) else { continue };
-        // These two follow from where the series is stored.
+        // The labels `node` and `cluster` are left out if they match the target's, because the place where the series is stored implies
+        // them.
         let labels = all.filter(|name| !is_place_label(name) || all.get(name) != target.get(name));
         if seen.insert(labels.clone()) {
             exposed.scraped.samples.push((labels, value, at));

@@ -34,13 +34,14 @@ const COSTLY: [(&str, &[&str]); 4] = [
     ),
     ("timex", &["node_timex_sync_status", "node_timex_offset_seconds", "node_timex_maxerror_seconds"]),
 ];
-/// How far before the end of a series its last samples are looked for: nearby, and after a long pause of the control plane.
+/// The last samples of a series are searched for in these periods before its end. The short one covers the usual case, and the long one a
+/// long pause of the control plane.
 const LOOKBACKS_MS: [i64; 2] = [600_000, 30 * 86_400_000];
 /// About how many times larger an output gets when it is decompressed.
 const COMPRESSION: usize = 4;
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A counter, ready to be read.
+/// A counter of type `linux`, prepared for reading.
 #[derive(Debug)]
 pub(crate) struct Linux {
     plan: Arc<Plan>,
@@ -73,7 +74,7 @@ impl Linux {
         Linux { plan: Arc::new(plan), filter }
     }
 
-    /// The samples that the counter keeps, and those that these depend on.
+    /// Returns the samples that the counter keeps, together with the samples that they depend on.
     fn filtered(&self, mut reading: Reading) -> Exposed {
         let mut needed = reading.positions;
         if self.filter.accepts("node_systemd_unit_state") {
@@ -87,7 +88,7 @@ impl Linux {
         exposed
     }
 
-    /// `None` if the peer is shutting down.
+    /// Reads the host. Returns `None` if the peer is shutting down.
     pub(crate) async fn read(&self, visit: &Visit<'_>, job: &Job, earlier: &Earlier) -> Option<ReadResult> {
         let began = Instant::now();
         let mut secrets = visit.secrets();

@@ -1,4 +1,4 @@
-//! Reads counters whose series have labels, and gives those what Prometheus would: `job`, `instance` and `up`.
+//! Reads counters whose series have labels, and adds what Prometheus would add: the labels `job` and `instance`, and the metric `up`.
 
 pub(super) mod jvm;
 mod labelling;
@@ -31,10 +31,10 @@ use crate::versioned;
 /// The metrics that describe the reading itself. If an exporter has metrics with these names, they are dropped.
 const REPORT: [&str; 4] =
     ["up", "scrape_duration_seconds", "scrape_samples_scraped", "scrape_samples_post_metric_relabeling"];
-/// Missing descriptions are looked for when there are new series, and otherwise with one of this many readings.
+/// The peer checks for missing metric descriptions when a reading has new series, and otherwise once in this many readings.
 const DESCRIBE_EVERY: i64 = 64;
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// The keys of a larger reading are not made while the state is locked.
+/// If a reading has more samples than this, its keys are not built while the state is locked.
 const LOOKED_UP_MAX: usize = 5_000;
 
 /// A reading that has succeeded, at least in part.
@@ -67,13 +67,13 @@ pub(super) fn read_own(name: &Name, counter: &Counter, peer: &str, began: Instan
     result(name, peer, began, read, &mut Secrets::default())
 }
 
-/// The reading of a peer that is down.
+/// Returns the reading that is stored for a peer that is down.
 pub(super) fn read_nothing(name: &Name, peer: &str) -> ReadResult {
     let failure = Failure::new(FailureKind::Http, "the peer is down");
     result(name, peer, Instant::now(), Err(failure), &mut Secrets::default())
 }
 
-/// What is stored of the reading of one target.
+/// Converts the reading of one target into the result that is stored.
 fn result(
     counter: &Name,
     instance: &str,
@@ -93,7 +93,7 @@ fn result_of_host(
     secrets: &mut Secrets,
 ) -> ReadResult {
     let node = visit.node.as_str();
-    // Trials and remote stores need the names.
+    // Trial readings and remote stores need the full keys of the series, so ids are used only if the reading is just stored.
     let is_only_stored =
         visit.reader.forwarder.as_ref().is_some_and(|forwarder| forwarder.route(&job.counter).is_none());
     let is_small = read.as_ref().is_ok_and(|exposed| exposed.scraped.samples.len() <= LOOKED_UP_MAX);
@@ -103,7 +103,7 @@ fn result_of_host(
     visit.reader.handle.read(|state| result_with(Some(state), &job.counter, node, began, read, secrets))
 }
 
-/// With a `state`, `instance` is a host, whose stored series are named by their ids.
+/// Builds the result of a reading. If `state` is given, `instance` is a host, and its stored series are identified by their ids.
 fn result_with(
     state: Option<&State>,
     counter: &Name,
@@ -148,8 +148,8 @@ fn result_with(
     ReadResult { report, metadata, ..ReadResult::new(Ok(kept), warning) }
 }
 
-/// Forwards a reading at `place`, and prepares what is kept for the log: finds its series, ends those that it lacks, and has new
-/// metrics described.
+/// Forwards a reading at `place`, and prepares the samples that are kept for the log. It looks up their series, ends the series that the
+/// reading lacks, and submits the descriptions of new metrics.
 pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) {
     let handle = &reader.handle;
     let is_labelled = job.definition.is_labelled();
@@ -179,7 +179,8 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
     }
     let mut described = std::mem::take(&mut read.metadata);
     if matches!(job.work, Work::Linux(_) | Work::Jvm(_)) {
-        // Programs come and go on a busy host, so many readings have a new series. Hardly any has a new metric.
+        // Check for new metrics before submitting anything. Programs start and stop on a busy host, so many readings have a new series,
+        // but few have a new metric.
         let metrics = handle.read(|state| metrics_to_describe(state, job, read, checks_all));
         described.extend(metrics.iter().filter_map(|metric| built_in_metadata(metric)));
     }
@@ -195,7 +196,8 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
     let _ = timeout(DESCRIBE_TIMEOUT, describe).await;
 }
 
-/// The metrics of a reading whose metadata the state wants. Unless `checks_all` is set, only new series are considered.
+/// Returns the metrics of a reading whose metadata should be stored in the state. Unless `checks_all` is set, only new series are
+/// considered.
 fn metrics_to_describe(state: &State, job: &Job, read: &ReadResult, checks_all: bool) -> BTreeSet<String> {
     let measured = read.result.iter().flatten().filter(|measured| checks_all || measured.id.is_none());
     let sets = measured.filter_map(|measured| match measured.own_labels.as_deref() {

@@ -31,11 +31,11 @@ struct Reading<'a> {
     /// The secrets that are sent as `headers`. They are masked because servers may count requests by API key and expose the key as a
     /// label.
     header_secrets: Option<Secrets>,
-    /// The HTTP status that a probe has got. The counter's filter may drop its sample.
+    /// The HTTP status that a probe received. It is kept separately, because the counter's filter may drop its sample.
     http_status: Option<u16>,
 }
 
-/// `None` if the peer is shutting down, or the node is gone.
+/// Reads the counter for one node. Returns `None` if the peer is shutting down, or the node was deleted.
 pub(crate) async fn of_node(
     visit: &Visit<'_>,
     job: &Job,
@@ -82,7 +82,7 @@ impl<'a> Reading<'a> {
         let instance = match (&counter.options().instance, address(&url)) {
             (Some(given), _) => given.replace("{node}", node).replace(ScrapeCounter::HOST, host),
             (None, _) if counter.probe => url.trim_start_matches("tcp://").to_string(),
-            // All nodes have the same loopback address, so that would not tell them apart.
+            // Use the node's name, because the loopback address is the same on all nodes.
             (None, (_, port)) if counter.via == Via::Ssh => format!("{node}:{port}"),
             (None, (host, port)) => format!("{host}:{port}"),
         };
@@ -157,7 +157,8 @@ impl<'a> Reading<'a> {
         value.map(|value| self.text(value)).transpose()
     }
 
-    /// A server may repeat the credentials, cut or encoded so that they can't be masked. Then nothing of its answers is quoted.
+    /// Hides credentials in an error text. A server may repeat them truncated or encoded, so that they can't be masked. So if credentials
+    /// were sent, no part of its answer is quoted.
     fn redacted(&self, text: String) -> String {
         let has_secret =
             self.counter.options().headers.values().any(|value| matches!(value, Value::Secret(_)));
@@ -232,7 +233,7 @@ fn address(url: &str) -> (&str, &str) {
     with_port.unwrap_or((authority, if scheme == "https" { "443" } else { "80" }))
 }
 
-/// Connects from a node.
+/// Opens connections through the SSH connection to a node.
 struct ThroughNode(Connection);
 
 impl Dial for ThroughNode {

@@ -26,10 +26,10 @@ use crate::ssh::{Visit, ended_in_time, not_run, quote, shown};
 const INCOMPLETE: &[u8] = b"# INCOMPLETE ";
 /// The line with which a script asks to be run again as root, if the profile has a sudo password.
 const NEEDS_ROOT: &str = "# NEEDS ROOT";
-/// How many reasons a check has.
+/// A check lists at most this many reasons.
 const REASONS_MAX: usize = 3;
 
-/// `None` if the peer is shutting down.
+/// Runs the script and parses its output. Returns `None` if the peer is shutting down.
 pub(crate) async fn read(
     visit: &Visit<'_>,
     job: &Job,
@@ -39,7 +39,8 @@ pub(crate) async fn read(
 ) -> Option<ReadResult> {
     let began = Instant::now();
     let mut secrets = visit.secrets();
-    // A script prints no password of a server. If one is `redis`, hiding it in the series would break their names.
+    // The passwords of servers are not masked in the series, because scripts don't print them. Masking a password such as `redis` would
+    // break the names of the series.
     let of_login = secrets.clone();
     let run = async {
         let script = visit.script(check)?;
@@ -104,7 +105,7 @@ fn absent(output: rscaler_model::CheckOutput) -> ReadResult {
     ReadResult { is_absent: true, output: Some(output), ..ReadResult::new(Ok(Vec::new()), None) }
 }
 
-/// Stands for the output of a script that is not run, because the stored output is what tells that a service is absent.
+/// Returns placeholder output for a script that is not run. It is needed because the stored output shows that a service is absent.
 fn ignored_output(at: Timestamp) -> rscaler_model::CheckOutput {
     let stdout = b"# ABSENT\n# The cluster's field `services` ignores this pack.\n".to_vec();
     rscaler_model::CheckOutput { at, stdout, stderr: Vec::new(), exit_code: Some(0), duration_ms: 0 }
@@ -115,7 +116,7 @@ fn was_absent(state: &State, job: &Job, node: &Name) -> bool {
     checks.any(|(_, status)| rscaler_types::Check::says_absent(&job.definition, status))
 }
 
-/// What the script says that it could not read.
+/// Returns the script's own report of what it could not read.
 fn incomplete(stdout: &[u8], servers: &[Server], secrets: &mut Secrets) -> Option<String> {
     let of_servers =
         servers.iter().filter(|server| server.health.is_failure()).map(|server| server.reason.as_bytes());

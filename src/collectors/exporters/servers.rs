@@ -20,12 +20,12 @@ use crate::plan::Job;
 use crate::read_result::{Failure, Measured};
 use crate::ssh::{Variables, misconfigured};
 
-/// The variable with the script's last series of the metric [`REMEMBERED`], one in a line.
+/// This variable passes the script its last series of the metric [`REMEMBERED`], one on each line.
 pub(crate) const SERVICES: &str = "RSCALER_SERVICES";
 /// The variable with a line `METRIC VALUE` for each of the script's series without labels. With it, a script can keep a count.
 const LAST: &str = "RSCALER_LAST_VALUES";
-/// The variable with what the pack `containers` knows of the host: a word ` KEY=NAME` for the ID of each container that should run,
-/// and for each address that it publishes.
+/// This variable passes the script what the pack `containers` knows about the host. It has a word ` KEY=NAME` for the ID of each container
+/// that should run, and for each address that the container publishes.
 const CONTAINERS: &str = "RSCALER_CONTAINERS";
 const LAST_VALUES_MAX: usize = 100;
 /// How far before the end of a series its last value is looked for.
@@ -34,7 +34,7 @@ const LAST_VALUE_AGE_MAX_MS: i64 = 3_600_000;
 const PACK_AGE: &str = "RSCALER_PACK_AGE";
 /// The variable with the whole seconds that a named server may take at most.
 const SERVER_TIMEOUT: &str = "RSCALER_SERVER_TIMEOUT";
-/// The part of a reading's time that no server may use, so that a slow server does not cost the others their results.
+/// This many seconds of a reading's time are reserved, so that one slow server does not make the results of the others time out too.
 const RESERVE_SECS: u64 = 5;
 const MARK: &[u8] = b"# SERVER ";
 /// How long the first good reading after a move may take to come.
@@ -47,7 +47,7 @@ pub(super) const REASON_BYTES_MAX: usize = 400;
 #[derive(Default)]
 pub(super) struct ScriptInput {
     pub(super) variables: Variables,
-    /// The passwords among the variables that are to be hidden.
+    /// The passwords in the variables that must be masked in the output.
     pub(super) passwords: Vec<String>,
     /// Whether the script reports each of its servers.
     pub(super) has_servers: bool,
@@ -70,7 +70,8 @@ impl ScriptInput {
             }
             script_input.is_pack_ignored = servers::is_ignored(&named, None);
             if script.contains(SERVICES) {
-                // The script of an earlier release would miss an ignored server.
+                // A script from an earlier release does not know about ignored servers, and would report them as missing. So their series
+                // are not passed to it.
                 let hidden = if script_input.has_servers { &[] } else { named.as_slice() };
                 script_input.variables.export(SERVICES, &remembered(state, &job.counter, node, hidden));
             }
@@ -114,7 +115,7 @@ impl ScriptInput {
             let text = rscaler_inventory::text(handle, &Value::Secret(secret.clone()), |_| ());
             // A secret that was read from a file usually ends with a line break.
             let password = text.map_err(misconfigured)?.trim_end_matches(['\r', '\n']).to_string();
-            // It is not exported, so that only the client which needs it gets it.
+            // The variable is not exported, so that only the client that needs the password gets it.
             self.variables.code += &format!("rscaler_password_{number}={}; ", shell_word(&password));
             self.variables.has_secret = true;
             self.passwords.push(password);
@@ -205,7 +206,7 @@ fn last_values(state: &State, counter: &Name, node: &Name) -> String {
         .collect()
 }
 
-/// The metric and its last value, or `None` if the series has labels of its own.
+/// Returns a line with the metric and its last value, or `None` if the series has labels of its own.
 fn last_value_line(state: &State, id: SeriesId) -> Option<String> {
     let store = state.series();
     let key = store.key(id)?.parts();
@@ -245,7 +246,8 @@ fn before_move(state: &State, counter: &Name, node: &Name) -> Option<Vec<SeriesI
     Some(all)
 }
 
-/// A process that is at least this old was there when the pack was added.
+/// Returns the seconds since the counter began to read the host. A process that is at least this old was already running when the pack was
+/// added.
 fn pack_age_secs(state: &State, counter: &Name, node: &Name) -> u64 {
     if state.checks_of(node).all(|(of, _)| of != counter) {
         return 0;
@@ -255,7 +257,8 @@ fn pack_age_secs(state: &State, counter: &Name, node: &Name) -> u64 {
     added.map_or(0, |added| state.clock().wall.since(added).as_secs())
 }
 
-/// The servers in a script's output. Of several lines about one server, the worst counts, and those come first.
+/// Parses the servers in a script's output. If several lines are about one server, the worst state counts. The servers in the worst states
+/// come first.
 pub(super) fn reported(stdout: &[u8], secrets: &mut Secrets) -> Vec<Server> {
     let lines = stdout.split(|byte| *byte == b'\n').filter_map(|line| line.strip_prefix(MARK));
     let mut all = Vec::from_iter(lines.take(10 * SERVERS_MAX).filter_map(|line| parse_server(line, secrets)));

@@ -12,7 +12,7 @@ pub enum ParseError {
     Exit {
         /// The exit code. `None` if a signal ended the script, or if it is not known how it ended.
         code: Option<i32>,
-        /// The beginning of its output, escaped. May be empty.
+        /// The beginning of the script's output, escaped. It may be empty.
         output: String,
     },
     /// The script succeeded but printed nothing, or only white space.
@@ -31,17 +31,17 @@ pub enum ParseError {
     NotANumber {
         /// The beginning of the output, escaped.
         output: String,
-        /// A guess what the user meant, or empty.
+        /// A guess at what the user meant. It is empty if there is none.
         hint: &'static str,
     },
-    /// No line could be read. This describes the first one.
+    /// No line could be parsed. The fields describe the first line.
     #[error("line {line}: {reason}: \"{text}\"")]
     Line {
         /// The number of the line, from 1.
         line: usize,
         /// The beginning of the line, escaped.
         text: String,
-        /// What is wrong with it.
+        /// What is wrong with the line.
         reason: String,
     },
     /// The form `json` got something that is not JSON.
@@ -80,13 +80,13 @@ fn printed(output: &str) -> String {
 /// Why a pattern can't be used as a counter's `regex`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PatternError {
-    /// It is not a regular expression, or needs too much memory when compiled.
+    /// The pattern is not a regular expression, or needs too much memory when compiled.
     #[error("not a usable regular expression: {0}")]
     Syntax(String),
-    /// It has no named capture.
+    /// The pattern has no named capture.
     #[error("the regular expression has no named capture; write (?<name>...) around what is to be read")]
     NoCapture,
-    /// Its only named capture is `instance`, so there is none for the value.
+    /// The pattern's only named capture is `instance`, so there is no capture for the value.
     #[error("the capture `instance` names a series, but no other capture holds its value; add (?<value>...)")]
     NoValue,
 }

@@ -58,11 +58,12 @@ fn flatten(value: &Value, path: &mut String, depth: usize, readings: &mut Readin
 
 /// Whether a text only looks like a number, so that its value would be wrong.
 fn is_identifier(path: &str, text: &str) -> bool {
-    // A short hash, such as `12e45`. Programs print one digit before an exponent, or a point, or a sign after the `e`.
+    // Detect a short hash such as `12e45`. In a real number, programs print only one digit before the exponent, or a decimal point, or a
+    // sign after the `e`.
     if let Some((before, after)) = text.split_once(['e', 'E']) {
         return before.len() > 1 && is_digits(before) && is_digits(after);
     }
-    // Version `1.10` is not 1.1. Only the key tells it from a load or a price of `1.10`.
+    // Version `1.10` must not be read as 1.1. Only the key can distinguish it from a load or a price of `1.10`.
     let loses_zero = text.split_once('.').is_some_and(|(_, minor)| minor.len() > 1 && minor.ends_with('0'));
     loses_zero && is_version_key(path)
 }

@@ -31,7 +31,8 @@ pub(super) fn parse(output: &Printed<'_>) -> Result<Parsed, ParseError> {
         Some(code @ 0..=3) => code,
         _ => return Err(ParseError::exit(output)),
     };
-    // An alarm counts even without words, as in Nagios. But silence is not taken for OK: a broken pipeline also ends like that.
+    // A warning or critical exit code counts even without output, as in Nagios. But exit code 0 without output is not taken as OK, because
+    // a broken pipeline ends the same way.
     if code == 0 && output.stdout.trim_ascii().is_empty() {
         return Err(ParseError::Empty);
     }
@@ -39,7 +40,7 @@ pub(super) fn parse(output: &Printed<'_>) -> Result<Parsed, ParseError> {
     // The exit code comes first, so that it is not dropped if a plugin prints too many items.
     readings.push(Some(EXIT_CODE), f64::from(code));
     for line in performance_data(output.stdout) {
-        // Lossy, so that a label in Latin-1 can still be used.
+        // The conversion is lossy, so that a label in Latin-1 can still be used.
         items(&String::from_utf8_lossy(line), &mut readings);
     }
     readings.finish(|| ParseError::Empty)
@@ -59,7 +60,7 @@ pub(crate) fn is_of_plugin(output: &Printed<'_>) -> bool {
     let names_state = first
         .split(|c: char| !c.is_alphabetic())
         .any(|word| states.iter().any(|state| word.eq_ignore_ascii_case(state)));
-    // sshd and PAM say `WARNING: Your password has expired.`
+    // Don't mistake the message `WARNING: Your password has expired.` from sshd and PAM for a plugin's output.
     (names_state && !first.contains("Your password"))
         || performance_data(output.stdout).any(|data| data.contains(&b'='))
 }
@@ -104,7 +105,7 @@ fn items(line: &str, readings: &mut Readings) {
 
 struct Item<'a> {
     label: Cow<'a, str>,
-    /// `None` for `U`.
+    /// The value is `None` if the plugin printed `U` for unknown.
     value: Option<f64>,
     /// Why the value may not be what the plugin meant.
     doubt: Option<&'static str>,

@@ -15,7 +15,7 @@ pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
     readings.finish(|| ParseError::Empty)
 }
 
-/// A guess what the user meant. The number itself is not guessed, because `1,234` means different numbers in different
+/// Returns a hint at what the user may have meant. The number itself is not guessed, because `1,234` means different numbers in different
 /// countries.
 fn hint(text: &str) -> &'static str {
     let mut words = text.split_whitespace();

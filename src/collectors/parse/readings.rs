@@ -125,7 +125,7 @@ impl Readings {
             return Err(self.first_bad_line.unwrap_or_else(nothing));
         }
         if self.dropped > 0 {
-            // Comes first because it is the most important one, and the list may be cut off.
+            // This warning comes first, because it is the most important one and the list may be cut off.
             let text = format!("{} values beyond the first {INSTANCES_MAX} were dropped", self.dropped);
             self.parsed.warnings.shown.insert(0, text);
         }

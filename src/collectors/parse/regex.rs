@@ -88,15 +88,15 @@ fn read(regex: &Regex, text: &str, captures: &Captures<'_>, readings: &mut Readi
     }
 }
 
-/// Whether a capture begins or ends within a number, as `\d+` does in `1,000`, `0.5`, `-5` and `1e6`, and as `.*(\d+)` does in
-/// `123`. If the pattern matches the separator too, it is meant as one. So are two groups that share a row of digits.
+/// Returns whether a capture begins or ends inside a number, as `\d+` does in `1,000`, `0.5`, `-5` and `1e6`, and as `.*(\d+)` does in
+/// `123`. The split counts as intended if the pattern also matches the separator, or if two groups share one run of digits.
 fn is_cut(text: &str, captures: &Captures<'_>, capture: Match<'_>) -> bool {
     let whole = captures.get_match();
     let before = &text.as_bytes()[..capture.start()];
     let after = &text.as_bytes()[capture.end()..];
     let lacks_start = match before {
         [.., b'0'..=b'9', b'.' | b','] | [b'-'] => true,
-        // A hyphen after a word is no sign: `sda-1`.
+        // A hyphen after a word, as in `sda-1`, is not a minus sign.
         [.., other, b'-'] => other.is_ascii_whitespace() || b"=:([,;|\"'".contains(other),
         _ => false,
     };

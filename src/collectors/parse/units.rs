@@ -9,9 +9,9 @@ pub(super) enum Unit {
     Times(f64),
     /// A word that is not known, such as `widgets`.
     Unknown,
-    /// It scales the number, but plugins do not agree how: `m` may mean minutes, metres or megabytes.
+    /// The unit scales the number, but plugins do not agree how: `m` may mean minutes, metres or megabytes.
     Ambiguous,
-    /// It is no unit, but the rest of something like `0x1F`, `1,000` or `12:30`.
+    /// The text is not a unit, but the rest of something like `0x1F`, `1,000` or `12:30`.
     Invalid,
 }
 
@@ -19,7 +19,7 @@ pub(super) enum Unit {
 const PLAIN: &[&str] = &["", "%", "c", "C", "°C", "F", "°F", "dB", "dBm", "rpm", "RPM", "packets", "pps"];
 /// Units that take a decimal prefix.
 const DECIMAL: &[&str] = &["bit", "bits", "Bit", "bps", "A", "Ah", "Hz", "V", "VA", "W", "Wh"];
-/// A kilobyte has 1,024 bytes, as in the standard plugins.
+/// Units of bytes. With these, a kilobyte has 1,024 bytes, as in the standard plugins.
 const BYTES: &[&str] = &["B", "Bps", "byte", "bytes", "Byte", "Bytes"];
 /// The prefixes for the first to the fifth power of 1,000 or 1,024.
 const POWERS: [char; 5] = ['K', 'M', 'G', 'T', 'P'];
@@ -46,7 +46,7 @@ fn factor(unit: &str) -> Option<f64> {
         .or_else(|| prefixes(unit, DECIMAL).find_map(|prefix| decimal_factor(prefix, unit)))
 }
 
-/// What is left of `unit` before each of the `names` that it ends with.
+/// For each of the `names` that `unit` ends with, returns the part of `unit` before that name.
 fn prefixes<'a>(unit: &'a str, names: &'a [&str]) -> impl Iterator<Item = &'a str> {
     names.iter().filter_map(move |name| unit.strip_suffix(*name))
 }
@@ -83,7 +83,7 @@ fn seconds(unit: &str) -> Option<f64> {
     })
 }
 
-/// Whether it is a prefix alone, or a prefix with bits or bytes whose case does not tell which.
+/// Returns whether the unit is only a prefix, or a prefix with a letter whose case does not show whether it means bits or bytes.
 fn is_ambiguous(unit: &str) -> bool {
     let unit = unit.to_uppercase();
     let Some(rest) = unit.strip_prefix(POWERS) else { return false };

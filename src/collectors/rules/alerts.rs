@@ -168,7 +168,7 @@ fn id_of(series: &Series, (node, cluster): &Location) -> u64 {
     hash(&format!("{}\n{}", node.as_ref().map_or("", Name::as_str), identity.packed()))
 }
 
-/// `None` for a result of a node that has left. A range still finds its samples for a while.
+/// Returns `None` if the result belongs to a node that has left. A range query still finds that node's samples for a while.
 fn places(
     handle: &Handle,
     querier: &Querier,

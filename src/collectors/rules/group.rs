@@ -24,7 +24,7 @@ use crate::clusters::{Pace, SUBMIT_TIMEOUT, store};
 use crate::evaluation::{NotEvaluated, QueryPermits};
 use crate::versioned;
 
-/// The most results of a recording rule.
+/// A recording rule may have at most this many results.
 const RECORDED_MAX: usize = 100_000;
 /// How long a rule may wait for others.
 const WAIT_MAX: Duration = Duration::from_secs(60);
@@ -41,10 +41,10 @@ pub(super) struct Member {
     kind: Kind,
     name: Name,
     object: Arc<Object>,
-    /// The counter that has its series.
+    /// The name of the counter under which the rule's series are stored.
     counter: Arc<str>,
     rule: Result<Rule, DefinitionError>,
-    /// For each of its selectors, the matchers of the metric's name.
+    /// For each selector of the rule, the matchers that apply to the metric's name.
     metrics: Vec<Vec<Matcher>>,
 }
 
@@ -86,14 +86,14 @@ impl Member {
         StoredRule::of(&self.name, &self.object)
     }
 
-    /// Whether it may read one of these metrics.
+    /// Returns whether the rule might read one of these metrics.
     fn reads(&self, metrics: &BTreeSet<&str>) -> bool {
         metrics.iter().any(|metric| {
             self.metrics.iter().any(|matchers| matchers.iter().all(|matcher| matcher.matches(metric)))
         })
     }
 
-    /// Blocks for at most the rule's timeout.
+    /// Evaluates the rule. This blocks for at most the rule's timeout.
     fn evaluate(&self, handle: &Handle, tick: Timestamp) -> Result<Outcome, RuleError> {
         let stored = self.stored().ok_or(RuleError::NotARule)?;
         let rule = self.rule.as_ref().map_err(DefinitionError::clone)?;
@@ -229,7 +229,7 @@ impl Evaluator {
         at: Timestamp,
     ) {
         let known = self.handle.read(|state| state.rule_progress(member.kind, &member.name).cloned());
-        // The text of a failure may change each time.
+        // The text of a failure may differ in each evaluation, so a new text alone is not reported at once.
         let is_known = known.is_some_and(|known| {
             known.health == health
                 || std::mem::discriminant(&known.health) == std::mem::discriminant(&health)

@@ -38,7 +38,7 @@ pub(super) struct Rules {
 struct Scheduled {
     members: Arc<[Arc<Member>]>,
     cadence: Cadence,
-    /// `None` if it is new here or was changed, and so is evaluated at once.
+    /// When the group is due next. It is `None` if the group is new on this peer or was changed, and is therefore evaluated at once.
     due_ms: Option<i64>,
     last: Option<AbortHandle>,
 }
@@ -110,7 +110,7 @@ impl ScheduledWork for Rules {
     }
 
     fn pause(&self, pass: Pass, until_replan: Duration) -> Duration {
-        // Groups stay due while they may not start, so waiting for them would be a busy loop.
+        // While this peer may not start work, its groups stay due. Sleeping until the next due time would then be a busy loop.
         if !pass.may_start {
             return until_replan;
         }

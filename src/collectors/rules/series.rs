@@ -14,7 +14,7 @@ use super::error::RuleError;
 use crate::outbox::Sample;
 use crate::read_result::Measured;
 
-/// The metric that has the alerts of all expressions.
+/// The name of the metric that has a series for each alert of an expression.
 pub(super) const ALERTS: &str = "ALERTS";
 /// How many results are looked up while the state is locked.
 pub(super) const AT_ONCE: usize = 1024;
@@ -76,8 +76,8 @@ fn is_live(state: &State, id: SeriesId, at: Timestamp) -> bool {
     is_ours && store.live_at(id).is_some_and(|last| last < at.0)
 }
 
-/// The place, the target and the label set of a result. It is stored at a node or a cluster only if it has the labels that it
-/// would get from there.
+/// Returns the place, the target and the label set of a result. A result is stored at a node or a cluster only if it has the labels that
+/// series get from that place.
 fn key(
     state: &State,
     clusters: &[ClusterSelector],

@@ -22,11 +22,11 @@ use crate::versioned;
 const PAUSE_MAX: Duration = Duration::from_secs(900);
 const METRIC_BYTES_MAX: usize = 128;
 
-/// Why an alert without a result stays.
+/// Describes an alert that has no result, and stays active because its series was not measured.
 pub(crate) struct Unmeasured {
-    /// When it was last measured.
+    /// When the alert's series was last measured.
     pub(crate) since: Timestamp,
-    /// See [`Alert::missing`].
+    /// The value for [`Alert::missing`].
     pub(crate) missing: Option<String>,
 }
 
@@ -59,7 +59,7 @@ pub(super) struct TriggerEvaluation<'a> {
 }
 
 impl TriggerEvaluation<'_> {
-    /// Those of the alerts without a result that stay, by their ids.
+    /// Among the alerts that have no result, finds those that stay active, and returns them by their ids.
     pub(super) fn find_unmeasured(
         &self,
         gone: &BTreeMap<u64, ActiveAlert>,
@@ -154,7 +154,8 @@ impl TriggerEvaluation<'_> {
         self.expression.clusters.iter().any(|selector| selector.covers(cluster))
     }
 
-    /// Each evaluation stores the metric `ALERTS`. After a pause of the control plane, the last may be long ago.
+    /// Returns the time of the last evaluation, which is known because each evaluation stores the metric `ALERTS`. After a pause of the
+    /// control plane, it may be long ago.
     fn last_evaluation(&self, state: &State) -> Option<Timestamp> {
         let store = state.series();
         let times =
@@ -174,7 +175,7 @@ fn text_of(input: &Input) -> String {
     input.matchers.iter().map(|matcher| format!("{} {},", matcher.name(), matcher.value())).collect()
 }
 
-/// `None` if the series is of another cluster, which the alert's viewers may not see.
+/// Describes the missing series. Returns `None` if it belongs to another cluster, which the alert's viewers may not be allowed to see.
 fn describe(series: &Labels, alert: &Alert) -> Option<String> {
     if alert.cluster.as_ref().is_some_and(|own| own.as_str() != series.get("cluster")) {
         return None;
@@ -187,7 +188,8 @@ fn describe(series: &Labels, alert: &Alert) -> Option<String> {
     })
 }
 
-/// A firing alert waits for a reading without a limit. A pending one begins anew after a long pause.
+/// Returns whether an alert may stay active without a measurement. A firing alert waits for a reading without a time limit. A pending
+/// alert starts over after a long pause.
 pub(crate) fn may_stay_unmeasured(_: &State, active: &ActiveAlert, times: &EvaluationTimes) -> bool {
     active.alert.unmeasured_since.is_none_or(|since| survives_gap(active.phase, since, times))
 }
@@ -201,11 +203,11 @@ pub(crate) fn last_seen(_: &State, active: &ActiveAlert, times: &EvaluationTimes
         Phase::Recovering { from, .. } => from - times.interval,
         _ => active.alert.unmeasured_since.or(times.previous).or(active.phase.since()).unwrap_or(times.now),
     };
-    // An alert that an edit has left without its series is marked with the very time of that edit.
+    // If an edit has left an alert without its series, the alert is marked with exactly the time of that edit.
     LastSeen { at, may_be_lost: times.is_first || at == times.edited }
 }
 
-/// The alert with the mark that it is not measured. `None` if it has that mark already.
+/// Returns a copy of the alert that is marked as not measured. Returns `None` if the alert already has that mark.
 pub(crate) fn mark_unmeasured(_: &State, alert: &Alert, gap: &Unmeasured) -> Option<Alert> {
     if alert.unmeasured_since == Some(gap.since) && alert.missing == gap.missing {
         return None;

@@ -46,7 +46,7 @@ impl Figures {
         ]
     }
 
-    /// The number of processes that run.
+    /// The number of running processes.
     pub(super) fn running(&self) -> f64 {
         (self.busy * f64::from(super::CORES)).round().max(1.0)
     }

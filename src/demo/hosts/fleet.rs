@@ -24,7 +24,7 @@ use super::server::Shared;
 
 /// How often the values of the hosts are updated.
 const TICK: Duration = Duration::from_secs(1);
-/// The most seconds that are simulated at once, such as after the process was stopped.
+/// At most this many seconds are simulated at once to catch up, for example after the process was suspended.
 const CATCH_UP_MAX: u128 = 600;
 /// The maximum number of hosts in a fleet.
 const HOSTS_MAX: usize = 256;
@@ -56,10 +56,8 @@ pub(crate) enum Error {
     /// The name appears twice.
     #[error("there are two hosts named \"{0}\"")]
     Duplicate(String),
-    /// There are too many hosts.
     #[error("{0} hosts are too many; a demo has at most {HOSTS_MAX}")]
     TooMany(usize),
-    /// The load is invalid.
     #[error("{0} is not a load; use a number from 0.0 (idle) to 1.0 (all cores busy)")]
     Load(f64),
     /// The directory has no host with this name.
@@ -68,7 +66,6 @@ pub(crate) enum Error {
     /// The host's directory could not be read or written.
     #[error("could not use {}", path.display())]
     Directory {
-        /// The file or directory.
         path: PathBuf,
         #[source]
         source: io::Error,
@@ -97,7 +94,7 @@ pub(crate) struct Fleet {
     hosts: Vec<SimulatedHost>,
     /// The hosts whose values are updated.
     models: Models,
-    /// Stops single hosts.
+    /// The tokens that stop single hosts, by host name.
     cancels: HashMap<String, CancellationToken>,
     cancel: CancellationToken,
     pub(super) futures: TaskTracker,
@@ -262,7 +259,7 @@ fn check_names(names: &[String]) -> Result<(), Error> {
     Ok(())
 }
 
-/// The same rule as for names of objects. Such a name is also a safe file name.
+/// Checks a host's name by the same rule as the names of objects. Such a name is also a safe file name.
 fn check_name(name: &str) -> Result<(), Error> {
     let is_good = name.len() <= 63
         && name.bytes().all(is_name_byte)

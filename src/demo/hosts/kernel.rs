@@ -7,7 +7,7 @@ use rscaler_documents::packs;
 use super::CORES;
 use super::figures::Figures;
 
-/// How the script of such a counter begins. It names all files relative to this directory.
+/// The beginning of the script of a `linux` counter. The script names all files relative to the directory that it changes to here.
 const AT_ROOT: &str = "cd / || exit\nexec 2>/dev/null\nexport LC_ALL=C\nsection()";
 /// Replaces that beginning, so that the script reads the host's directory. It also fakes `stat`, because the simulated file system is
 /// not mounted, and `perl`, so that the clock is always in sync. BusyBox's variable is unset, because the script avoids functions if it
@@ -53,7 +53,7 @@ pub(super) fn fixed_files(host: &str) -> [(&'static str, String); 11] {
     .map(|(path, text)| (path, format!("{text}\n")))
 }
 
-/// The files that follow the load, of a host that was started at the Unix time `booted`.
+/// Returns the files whose content depends on the load. `booted` is the Unix time at which the host was started.
 pub(super) fn files(figures: &Figures, booted: i64) -> [(&'static str, String); 5] {
     [
         ("proc/stat", stat(figures, booted)),
@@ -64,7 +64,7 @@ pub(super) fn files(figures: &Figures, booted: i64) -> [(&'static str, String); 
     ]
 }
 
-/// All cores are equally busy. Their times are in hundredths of a second.
+/// Returns the content of `proc/stat`, in which all cores are equally busy. Their times are in hundredths of a second.
 fn stat(figures: &Figures, booted: i64) -> String {
     let [user, system, softirq] = [80.0, 17.0, 3.0].map(|percent| (figures.busy_total * percent) as u64);
     let core = [user, 0, system, (figures.idle_total * 100.0) as u64, 0, 0, softirq, 0, 0, 0];
@@ -85,7 +85,7 @@ fn pressure(share: &str, seconds: f64) -> String {
     format!("{share} avg10=0.00 avg60=0.00 avg300=0.00 total={:.0}\n", seconds * 1e6)
 }
 
-/// Every tenth request reads a file, and every fourth one writes to the log.
+/// Returns the content of `proc/diskstats`. Every tenth request reads a file, and every fourth one writes to the log.
 fn diskstats(requests: f64) -> String {
     let reads = (requests / 10.0) as u64;
     let writes = (requests / 4.0) as u64;
@@ -100,7 +100,7 @@ fn network(requests: f64) -> String {
     format!("Inter-|   Receive |  Transmit\n face |bytes packets|bytes packets\n  eth0: {received} {sent}\n")
 }
 
-/// The counters of one direction, if each request takes that many bytes and packets.
+/// Returns the network counters of one direction, given the bytes and packets that each request takes.
 fn traffic(requests: f64, bytes: f64, packets: f64) -> String {
     numbers([(requests * bytes) as u64, (requests * packets) as u64, 0, 0, 0, 0, 0, 0])
 }

@@ -78,7 +78,7 @@ async fn connection(host: Arc<Shared>, config: Arc<server::Config>, socket: TcpS
         () = host.cancel.cancelled() => return,
         running = tokio::time::timeout(LOGIN_TIMEOUT, server::run_stream(config, socket, handler)) => match running {
             Ok(Ok(running)) => running,
-            // The client did not speak SSH.
+            // The client did not complete the SSH handshake.
             Ok(Err(_)) | Err(_) => return,
         },
     };

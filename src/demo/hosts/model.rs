@@ -25,7 +25,7 @@ const REQUESTS_FULL: f64 = 480.0;
 /// The share of the requests that fail with [`Version::Bad`].
 const BUG_SHARE: f64 = 0.4;
 
-/// What the web service of a host is like.
+/// The version of the web service that a host runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Version {
     Good,
@@ -86,7 +86,7 @@ impl Model {
         approach(&mut self.memory, memory_at(busy), MEMORY_S);
 
         let requests = REQUESTS_FULL * busy * (1.0 + NOISE * self.random.random_range(-1.0..=1.0));
-        // Like a queue: the latency grows slowly at first, and steeply near saturation.
+        // The latency behaves as in a queue: it grows slowly at first, and steeply near saturation.
         let latency_ms = 12.0 / (1.05 - busy);
         let overload_share = 0.02 * ((busy - 0.85).max(0.0) / 0.15);
         let errors = requests * if version == Version::Bad { BUG_SHARE } else { overload_share };

@@ -1,4 +1,5 @@
-//! The processes and cgroups of a simulated host, in the formats of the kernel. Under load, the shop's `java` is the culprit.
+//! The processes and cgroups of a simulated host, in the formats of the kernel. Under load, the shop's `java` process uses most of the
+//! resources.
 
 use super::CORES;
 use super::figures::{Figures, MEMORY_KB};
@@ -10,7 +11,7 @@ struct Service {
     cgroup: &'static str,
     /// Its share of the CPU time that the host uses.
     cpu: f64,
-    /// Its memory. The shop has the rest of what is in use.
+    /// The memory of the process. It is `None` for the shop, which gets the rest of the memory in use.
     mib: Option<f64>,
 }
 
@@ -34,7 +35,7 @@ const SERVICES: [Service; 6] = [
     Service { pid: 815, program: "java", cgroup: "system.slice/shop.service", cpu: 0.74, mib: None },
     Service { pid: 903, program: "redis-server", cgroup: "lxc.payload.cache", cpu: 0.03, mib: Some(210.0) },
 ];
-/// What the kernel and the other services use.
+/// The memory that the kernel and all services except the shop use.
 const OTHERS_MIB: f64 = 1150.0;
 
 /// The folders of the [`files`], relative to the host's directory.

@@ -50,9 +50,9 @@ pub(super) struct Session {
     pub(super) feed: Option<Feed>,
     /// The receiver of [`Control::signals`].
     pub(super) signals: mpsc::Receiver<Sig>,
-    /// [`Control::overdrawn`].
+    /// The same token as [`Control::overdrawn`].
     pub(super) overdrawn: CancellationToken,
-    /// [`Control::gone`].
+    /// The same token as [`Control::gone`].
     pub(super) gone: CancellationToken,
 }
 
@@ -190,7 +190,7 @@ async fn pump(outputs: &mut Outputs, channel: &ChannelWriteHalf<Msg>) {
     }
 }
 
-/// Returns false at the end of the stream.
+/// Reads more output into `buffer`. Returns false at the end of the stream.
 async fn read(stream: &mut (impl AsyncRead + Unpin), buffer: &mut BytesMut) -> bool {
     buffer.reserve(READ_BYTES);
     stream.read_buf(buffer).await.is_ok_and(|bytes| bytes > 0)

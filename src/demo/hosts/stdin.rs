@@ -21,7 +21,7 @@ pub(super) const BUDGET_BYTES: usize = 16 << 20;
 /// The pause after a piece of input if the budget is nearly used up. A piece has at most 32 KiB.
 const PAUSE_MAX: Duration = Duration::from_millis(8);
 
-/// What each piece counts in addition to its bytes, so that many small pieces count as much as the memory that they need.
+/// Each piece counts as this many extra bytes, so that many small pieces are charged for the memory that they really need.
 const PIECE_BYTES: usize = 128;
 
 /// Creates the budget for one host.
@@ -71,7 +71,8 @@ impl Queue {
     }
 }
 
-/// No pause for the first quarter of the budget. Then it grows linearly to [`PAUSE_MAX`].
+/// Returns the pause after a piece. There is none while less than a quarter of the budget is used. After that, the pause grows linearly to
+/// [`PAUSE_MAX`].
 fn pause(left_bytes: usize) -> Duration {
     const FREE_BYTES: usize = BUDGET_BYTES / 4;
     let used_bytes = BUDGET_BYTES.saturating_sub(left_bytes);

@@ -1,7 +1,7 @@
 //! Counts the new lines of logs that match a pattern.
 //!
-//! Nothing is written on the host. Each reading stores the position in a log as series beside the count, so the two are replicated
-//! together, and a peer that takes over goes on from a pair that belongs together.
+//! Nothing is written on the host. Each reading stores its position in a log as series next to the count. So the two are replicated
+//! together, and a peer that takes over continues from a count and a position that match.
 
 #[cfg(test)]
 mod logs_test;
@@ -20,9 +20,9 @@ use crate::samples::Samples;
 pub(crate) const MATCHES: &str = "log_matches_total";
 pub(crate) const POSITION: &str = "log_position";
 
-/// How much of a file one reading takes.
+/// One reading processes at most this many bytes of a file.
 const BYTES_AT_ONCE: u64 = 4 << 20;
-/// What `file.sh` takes as a position.
+/// The parts of a position in a file, as `file.sh` takes them.
 const FILE_PARTS: &[&str] = &["inode", "offset", "checksum", "rotated"];
 /// The fields of a cursor. Its two ids are cut into three numbers each, because a sample has only 53 bits.
 const CURSOR_PARTS: &[&str] = &["s1", "s2", "s3", "i", "b1", "b2", "b3", "m", "t"];
@@ -34,13 +34,13 @@ static JOURNAL: LazyLock<String> = LazyLock::new(|| code(include_str!("journal.s
 /// A log, and which of its lines are counted.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Log {
-    /// The label `log`.
+    /// The value of the label `log`.
     pub name: String,
     /// The path of a file. It is empty for the journal.
     pub file: String,
     /// The unit whose journal is read. It is empty for the whole journal.
     pub unit: String,
-    /// For `grep -E`. It may begin with `(?i)`.
+    /// A pattern for `grep -E` that selects the lines to count. It may begin with `(?i)`.
     pub pattern: String,
 }
 
@@ -91,7 +91,7 @@ pub(crate) struct Logs {
 #[derive(Default, Debug)]
 struct Progress {
     matches: f64,
-    /// One number for each of [`Log::parts`]. It is empty before the first reading.
+    /// The position in the log, with one number for each of [`Log::parts`]. It is empty before the first reading.
     position: Vec<u64>,
     unread_bytes: Option<f64>,
     /// A fingerprint of the sizes and times of the files. It is set only if they were read to their end.

@@ -1,11 +1,11 @@
-//! What `systemd.sh` has learned about single units, and what it has not.
+//! Parses what `systemd.sh` has found out about single units, and detects what is missing.
 
 use std::collections::BTreeMap;
 
 use super::unit::{Unit, property};
 use crate::output::{Output, quote};
 
-/// `systemd.sh` shows at most this many units with problems, and as many that match patterns.
+/// `systemd.sh` shows at most this many units with problems, and at most this many units that match patterns.
 pub(super) const SHOWN_MAX: usize = 500;
 /// The status of `timeout` for a command that it has ended.
 const TIMED_OUT: &str = "124";
@@ -19,7 +19,7 @@ pub(super) struct Answer<'a> {
 }
 
 impl<'a> Answer<'a> {
-    /// `None` if the host runs no systemd.
+    /// Parses the section. Returns `None` if the host does not run systemd.
     pub(super) fn parse(output: &Output<'a>) -> Option<Answer<'a>> {
         let text = output.text("systemd");
         property(text, "Done").or_else(|| property(text, "ListError"))?;
@@ -50,7 +50,7 @@ impl<'a> Answer<'a> {
         property(self.text, "ListError").or_else(|| property(self.text, "Error"))
     }
 
-    /// Why units lack their series.
+    /// Returns warnings that explain why some units have no series.
     pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
         let error = self.error().map(|status| {
             let which = if self.shown.is_empty() { "units" } else { "some units" };

@@ -1,8 +1,8 @@
 //! The units of systemd, as `systemd.sh` prints them.
 //!
-//! To show one unit costs systemd 2 ms. So a script asks only about those that are listed, that have a problem, or that have
-//! just restarted or become inactive. Unlisted units have no `node_systemd_unit_state` unless they have failed, because people's
-//! triggers take each inactive one there for a fault.
+//! Showing one unit costs systemd 2 ms. So a script asks only about the units that are listed in the counter, that have a problem, or that
+//! have just restarted or become inactive. Unlisted units have no `node_systemd_unit_state` unless they have failed, because users'
+//! triggers treat every inactive unit in that metric as a fault.
 
 mod absent;
 mod answer;
@@ -40,7 +40,7 @@ const LIST_EVERY_MS: i64 = 2 * MINUTE_MS;
 /// How many units without a problem one reading asks about.
 const ASKED_MAX: usize = 16;
 const PROBLEMS_MAX: usize = 50;
-/// As many as one reading can show.
+/// At most this many failures are remembered, which is as many as one reading can show.
 const FAILURES_MAX: usize = 2 * answer::SHOWN_MAX;
 /// For how long a problem or a failure is reported with the value 0 after its end. A series that just disappears would not end its
 /// alert while another group has a problem.
@@ -81,14 +81,14 @@ struct Finding {
 pub(crate) struct Units {
     /// The stamp that `systemd.sh` printed when it last listed the units, and the time. `None` if the next reading must list them.
     listed: Option<(String, i64)>,
-    /// Whether the patterns in `units` have matched so few that the script needs no call to limit them.
+    /// Whether the patterns in `units` have matched so few units that the script needs no extra call to limit their number.
     has_few_members: bool,
     failed: BTreeSet<String>,
-    /// The units that have failed recently, each with its type and the last time at which it was seen so.
+    /// The units that have failed recently, each with its type and the last time at which it was seen as failed.
     failures: BTreeMap<String, (String, i64)>,
     /// The inactive units, each with the time at which it is due to be queried.
     inactive: BTreeMap<String, i64>,
-    /// Hashes of the cgroup of each service, and of its first process.
+    /// Maps the hash of each service's cgroup to the hash of its first process.
     processes: BTreeMap<u64, u64>,
     /// The services whose first process has changed, and that have not been queried since.
     changed: BTreeSet<String>,
@@ -142,7 +142,8 @@ impl Units {
         restarts::ask_journal(self.changed.iter().filter(|name| self.restarts.contains_key(*name)), script);
     }
 
-    /// Leaves out a stopped unit that is in `inactive`, because that map says when to ask about it.
+    /// Returns the units that have an open problem. A stopped unit that is in `inactive` is left out, because that map decides when to
+    /// query it.
     fn units_with_open_problems(&self) -> impl Iterator<Item = &String> {
         self.problems.iter().filter_map(|((name, problem), finding)| {
             let is_scheduled = *problem == Problem::Stopped && self.inactive.contains_key(name);
@@ -182,7 +183,7 @@ impl Units {
         } else if answer.is_whole() {
             self.failed.clear();
         }
-        // Without a list, only the answers about the failed units tell their number.
+        // Without a list of the units, the number of failed units is known only if systemd has answered completely.
         let is_counted = answer.is_whole() || output.section("systemd/units").is_some();
         for unit in shown.values() {
             if unit.state == "failed" {

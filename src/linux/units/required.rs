@@ -1,6 +1,7 @@
 //! Tracks which listed units have run on a host, so that it counts as a fault if one of them disappears.
 //!
-//! The host can't tell that once the unit's file is gone. So each reading stores it as a series, from which the next peer learns it.
+//! Once a unit's file is deleted, the host no longer knows that the unit has run. So each reading stores this fact as a series, from which
+//! the next peer can restore it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,8 @@ pub(crate) const HAS_RUN: &str = "systemd_unit_has_run";
 /// The prefix of the host label that marks a unit as removed on purpose.
 const GONE_LABEL: &str = "unit-gone.";
 
-/// Units are known by their entries in `units`, because an entry may be an alias, which disappears with its unit.
+/// Tracks the units that a host must have. They are identified by their entries in `units`, because an entry may be an alias, which
+/// disappears together with its unit.
 #[derive(Default, Debug)]
 pub(crate) struct RequiredUnits {
     /// The units that have run, each with its type.
@@ -80,7 +82,7 @@ impl RequiredUnits {
         }
     }
 
-    /// Why it is no fault that a unit is not active on this host.
+    /// Returns the reason why this unit may be inactive on this host without being a fault, if there is one.
     pub(super) fn excuse(&self, unit: Unit<'_>) -> Option<&'static str> {
         let name = short(unit.name);
         if unit.is_removed() && self.gone.contains(name) {

@@ -7,10 +7,10 @@ use crate::plan::words;
 /// A service is in a loop if it is restarted this often within [`WINDOW_MS`].
 const LOOP_RESTARTS: usize = 3;
 const WINDOW_MS: i64 = 15 * MINUTE_MS;
-/// A loop is over after twice its last pause, but no sooner than this.
+/// A crash loop counts as over after the service has run for twice its longest recent pause between restarts, but at least this long.
 const QUIET_MS_MIN: i64 = 2 * MINUTE_MS;
 
-/// The last messages of systemd, from version 240 on, that a unit has exited cleanly or has failed.
+/// Shell code that prints systemd's last messages that a unit has exited cleanly or has failed. systemd logs these from version 240 on.
 const ENDS: &str = "timeout 1 journalctl --quiet --no-pager --output=cat --boot --lines=200 _PID=1 \
     MESSAGE_ID=7ad2d189f7e94e70a38c781354912448 MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c";
 
@@ -49,12 +49,12 @@ pub(super) enum ServiceChange {
     Nothing,
     Restart,
     Loop,
-    /// A person has stopped or restarted it, or it has exited cleanly.
+    /// A person has stopped or restarted the service, or it has exited cleanly.
     Reset,
 }
 
 impl Restarts {
-    /// `ends` is the answer to [`ask_journal`].
+    /// Records the current state of the service, and returns what has happened to it. `ends` is the answer to [`ask_journal`].
     pub(super) fn observe(&mut self, unit: Unit<'_>, ends: &str, now_ms: i64) -> ServiceChange {
         let count = unit.number("NRestarts");
         let started = unit.number("ExecMainStartTimestampMonotonic");
@@ -93,7 +93,7 @@ impl Restarts {
         }
     }
 
-    /// For how long a service in a loop must run until that is over.
+    /// Returns how long a service must keep running until its crash loop counts as over.
     pub(super) fn quiet_ms(&self) -> i64 {
         let pause_ms = self.noticed_ms.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(QUIET_MS_MIN);
         (2 * pause_ms).clamp(QUIET_MS_MIN, WINDOW_MS)

@@ -4,10 +4,10 @@ use wildmatch::WildMatch;
 
 use crate::output::number;
 
-/// A service of the distribution that ends by itself within this time has done a job at the boot.
+/// If a service of the distribution exits by itself within this time, it counts as a job that ran once at boot.
 const BOOT_JOB_MICROSECONDS: f64 = 60e6;
 
-/// Lines of the form `NAME=VALUE`.
+/// The properties of a unit, as lines of the form `NAME=VALUE`.
 #[derive(Clone, Copy)]
 pub(super) struct Unit<'a> {
     text: &'a str,
@@ -19,7 +19,7 @@ pub(super) struct Unit<'a> {
 #[derive(PartialEq, Debug)]
 pub(super) enum Expected {
     Yes,
-    /// Not now, but that may change without the unit itself changing, as at the end of the boot.
+    /// The unit need not run now. That may change without a change to the unit itself, for example when the boot ends.
     NotYet,
     No,
 }
@@ -45,7 +45,7 @@ impl<'a> Unit<'a> {
         self.get(list).split(' ').any(|name| name.ends_with(suffix))
     }
 
-    /// Whether an entry of the counter's `units` means it.
+    /// Returns whether an entry of the counter's `units` refers to this unit.
     pub(super) fn is_named_by(self, entry: &str) -> bool {
         let mut names = [self.name].into_iter().chain(self.get("Names").split(' '));
         if entry.contains('*') {
@@ -73,12 +73,12 @@ impl<'a> Unit<'a> {
         matches!(self.get("LoadState"), "not-found" | "masked")
     }
 
-    /// Whether it was started since the boot.
+    /// Returns whether the unit was started since the boot.
     pub(super) fn has_run(self) -> bool {
         self.state != "inactive" || self.number("ExecMainStartTimestampMonotonic") > Some(0.0)
     }
 
-    /// Why it is no fault that it is not active.
+    /// Returns the reason why this unit may be inactive without being a fault, if there is one.
     pub(super) fn excuse(self) -> Option<&'static str> {
         let is_job = self.get("Type") == "oneshot" && self.get("RemainAfterExit") == "no";
         match self.state {
@@ -126,7 +126,7 @@ impl<'a> Unit<'a> {
             || self.is_skipped()
             || self.has_done_boot_job()
             || is_oneshot && self.number("ExecMainStartTimestampMonotonic") > Some(0.0)
-            // Another service has taken its place.
+            // A conflicting service has replaced this unit.
             || self.has("ConflictedBy", ".service")
         {
             return Expected::No;

@@ -6,7 +6,7 @@ use crate::history::MINUTE_MS;
 
 pub(super) const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
 
-/// Admits `USUAL` different names within a day, and half as many again for those that use much.
+/// Admits `USUAL` different names within a day, and 50% more for programs or cgroups with a high usage.
 #[derive(Default, Debug)]
 pub(super) struct NameBudget<const USUAL: usize> {
     /// When each name was last in a series.

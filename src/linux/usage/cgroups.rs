@@ -1,6 +1,6 @@
-//! CPU and memory of the units and containers that use the most.
+//! Reports the CPU and memory of the units and containers that use the most.
 //!
-//! A cgroup that has series keeps them until its place is needed, so that `rate` has unbroken series to work with.
+//! A cgroup that has series keeps them until another cgroup needs its slot, so that `rate` has series without gaps to work with.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -13,11 +13,11 @@ use crate::output::number;
 use crate::plan::quoted;
 use crate::samples::Samples;
 
-/// How many cgroups have series.
+/// At most this many cgroups have series.
 pub(super) const SHOWN_MAX: usize = 36;
 /// This many top consumers of CPU, and as many of memory, are the leaders. They may replace other cgroups that have series.
 const LEADERS: usize = 5;
-/// The most cgroups that leaders replace in one run of `look.sh`.
+/// Leaders replace at most this many cgroups in one run of `look.sh`.
 const REPLACED_MAX: usize = 2;
 /// A cgroup that uses less than these minimums is not a leader, because the ranking of such small values is noise.
 const LEADER_CORES_MIN: f64 = 0.01;
@@ -29,7 +29,7 @@ const UNIT: &str = "unit/";
 
 #[derive(Default, Debug)]
 pub(super) struct Cgroups {
-    /// By `KIND/NAME`.
+    /// All known cgroups, keyed by `KIND/NAME`.
     all: BTreeMap<String, Cgroup>,
     pub(super) containers: ContainerNames,
     names: NameBudget<60>,
@@ -38,13 +38,13 @@ pub(super) struct Cgroups {
 #[derive(Default, Debug)]
 struct Cgroup {
     is_shown: bool,
-    /// The last scan that has found it, and the last at which it was among the leaders.
+    /// The time of the last scan that found this cgroup. The next field is the time of the last scan in which it was a leader.
     seen_ms: i64,
     led_ms: i64,
     scans: u32,
     cores: f64,
     bytes: Option<f64>,
-    /// The value of its counter.
+    /// The value of the cgroup's CPU counter.
     seconds: f64,
     /// What the host has reported in the last two scans, the newer first.
     measured: [f64; 2],
@@ -55,9 +55,10 @@ struct Cgroup {
 enum Source {
     #[default]
     Unknown,
-    /// The kernel counts in this file, which each reading prints.
+    /// The kernel counts the CPU time in this file, which each reading prints.
     File(String),
-    /// The times of its processes are added up at each scan. The counter grows at that pace, and has done so until this time.
+    /// The CPU times of the cgroup's processes are added up at each scan. Between scans, the counter grows at the measured rate. It has
+    /// been advanced up to `counted_ms`.
     Processes { counted_ms: i64 },
 }
 
@@ -91,7 +92,8 @@ impl Cgroup {
         };
         match (line.hierarchy, &mut self.source) {
             ("-", Source::Processes { .. }) => {
-                // The sum drops when a process leaves, and for one scan while its parent has not yet got its time.
+                // The sum can drop. This happens when a process leaves the cgroup, and for one scan if a process has ended but its time is
+                // not yet added to its parent's.
                 let [last, earlier] = self.measured;
                 gained =
                     (line.seconds - if line.seconds >= earlier { last.max(earlier) } else { last }).max(0.0);
@@ -120,7 +122,8 @@ impl Cgroup {
         self.scans = self.scans.saturating_add(1);
     }
 
-    /// `None` after a failover, until a second scan has shown at what pace the stored value goes on.
+    /// Returns the value of the CPU counter. After a failover it returns `None` until a second scan has shown how fast the stored value
+    /// grows.
     fn seconds_at(&mut self, now_ms: i64) -> Option<f64> {
         if let Source::Processes { counted_ms } = &mut self.source {
             if self.scans == 1 && *counted_ms < self.seen_ms {
@@ -153,7 +156,8 @@ impl Cgroups {
         self.all.iter().filter(|(_, cgroup)| cgroup.is_shown)
     }
 
-    /// `names` is the output of `names.sh`, if that has run. `elapsed` is the seconds since the last scan.
+    /// Updates the cgroups from a scan. `names` is the output of `names.sh`, if that has run. `elapsed` is the seconds since the last
+    /// scan.
     pub(super) fn scan(&mut self, text: &str, names: Option<&str>, elapsed: Option<f64>, now_ms: i64) {
         let lines = text.lines().filter_map(Line::parse);
         let owned = lines.filter_map(|line| Some((Owner::of(line.path)?, line)));
@@ -254,7 +258,7 @@ impl Cgroups {
         script.push_str(")\n");
     }
 
-    /// Takes the output of [`Cgroups::commands`], which has the files in their order.
+    /// Updates the CPU times from the output of [`Cgroups::commands`], which prints the files in the order of the cgroups.
     pub(super) fn update(&mut self, text: &str) {
         let mut lines = text.lines().filter_map(|line| line.rsplit_once(':')).peekable();
         for cgroup in self.all.values_mut() {

@@ -20,7 +20,7 @@ pub(super) enum Owner<'a> {
 }
 
 impl Owner<'_> {
-    /// `None` for a helper of a container, and for what is not known.
+    /// Returns the owner of the cgroup at this path. Returns `None` for a container's helper process, and for a path of an unknown form.
     pub(super) fn of(path: &str) -> Option<Owner<'_>> {
         let (parent, folder) = path.rsplit_once('/').unwrap_or(("", path));
         let stem = folder.strip_suffix(".scope").unwrap_or(folder);
@@ -44,7 +44,7 @@ fn is_id(text: &str) -> bool {
 /// The names of the containers that run.
 #[derive(Default, Debug)]
 pub(super) struct ContainerNames {
-    /// By the short id, which is also the name if there is no other.
+    /// The names by short container id. The id is also used as the name if the container has no other.
     names: BTreeMap<String, String>,
     asked_ms: Option<i64>,
     pub(super) has_new: bool,
@@ -59,7 +59,7 @@ impl ContainerNames {
         self.names.iter().any(|(id, name)| id == name)
     }
 
-    /// Takes the output of `names.sh`, and the ids of the containers that run.
+    /// Updates the names from the output of `names.sh` and the ids of the running containers.
     pub(super) fn learn<'a>(&mut self, text: &str, running: impl Iterator<Item = &'a str>, now_ms: i64) {
         let listed: BTreeMap<_, _> = text.lines().filter_map(id_and_name).collect();
         let mut before = std::mem::take(&mut self.names);
@@ -72,7 +72,8 @@ impl ContainerNames {
         self.has_new = false;
     }
 
-    /// `None` until the host was asked about it, so that its series does not begin under the id and go on under the name.
+    /// Returns the name of a container. Returns `None` until the host has been asked for it, so that a series does not begin under the id
+    /// and continue under the name.
     pub(super) fn of(&mut self, id: &str) -> Option<&str> {
         let name = self.names.get(&id[..SHORT_ID]);
         self.has_new |= name.is_none();
@@ -84,11 +85,11 @@ fn id_and_name(line: &str) -> Option<(&str, String)> {
     let (id, name) = if let Some(podman) = line.strip_prefix(r#""id":""#) {
         podman.split_once(r#"","names":[""#).map(|(id, name)| (id, name.to_string()))?
     } else if let Some(link) = line.strip_prefix("var/log/containers/") {
-        // The kubelet names them POD_NAMESPACE_CONTAINER-ID.log.
+        // The kubelet names its log links POD_NAMESPACE_CONTAINER-ID.log.
         let (names, id) = link.strip_suffix(".log")?.rsplit_once('-')?;
         (id, format!("{}/{}", names.split('_').next()?, names.rsplit('_').next()?))
     } else {
-        // Old links of Docker are further names, with a `/`.
+        // Docker lists legacy links as further names, which contain a `/`.
         let (id, names) = line.split_once(' ')?;
         (id, names.split(',').find(|name| !name.contains('/'))?.to_string())
     };

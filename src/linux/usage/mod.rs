@@ -1,7 +1,7 @@
-//! Who uses a host's CPU and memory: the groups `programs` and `cgroups`.
+//! Finds out what uses a host's CPU and memory, for the groups `programs` and `cgroups`.
 //!
-//! A scan of all processes costs more than the rest of a reading. So `look.sh` runs with every fourth reading, and
-//! earlier if the host has become more or less busy. The readings in between repeat its gauges, and read only the CPU times of cgroups.
+//! A scan of all processes costs more than the rest of a reading. So `look.sh` runs with every fourth reading, and earlier if the host has
+//! become more or less busy. The readings in between repeat its gauges, and read only the CPU times of cgroups.
 
 mod budget;
 mod cgroups;
@@ -38,12 +38,12 @@ static NAMES: LazyLock<String> = LazyLock::new(|| code(include_str!("names.sh"))
 pub(crate) struct Usage {
     programs: Programs,
     cgroups: Cgroups,
-    /// `None` if the last scan has failed.
+    /// The last scan, or `None` if it has failed.
     scan: Option<Scan>,
     last_reading: Option<Moment>,
     /// Readings since the last scan.
     skipped: u32,
-    /// The readings that would have to pass without a scan to make up for the early scans.
+    /// How many readings would have to pass without a scan to compensate for the scans that ran early.
     debt: u32,
     is_outdated: bool,
 }

@@ -9,12 +9,12 @@ use crate::samples::Samples;
 const SHOWN: usize = 5;
 /// The name under which programs with a high usage are summed, once the daily limit of new names is reached.
 const OTHERS: &str = "(others)";
-/// The most processes that `look.sh` lists.
+/// `look.sh` lists at most this many processes.
 const PROCESSES_MAX: usize = 20_000;
 
 #[derive(Default, Debug)]
 pub(super) struct Programs {
-    /// The CPU time of each process that had any at the last scan, ordered by its number and its start.
+    /// The CPU time of each process that had used any at the last scan, sorted by PID and start time.
     ticks: Vec<((u32, u64), u64)>,
     by_cpu: Vec<(String, f64)>,
     by_memory: Vec<(String, f64)>,
@@ -29,7 +29,7 @@ impl Programs {
         }
     }
 
-    /// `elapsed` is the seconds since the last scan. Without it, the CPU use is unknown.
+    /// Updates the programs from a scan. `elapsed` is the seconds since the last scan. Without it, the CPU use is unknown.
     pub(super) fn scan(&mut self, text: &str, elapsed: Option<f64>, now_ms: i64) {
         let before = std::mem::take(&mut self.ticks);
         // If the login saw no process last time, there are no earlier CPU times to compare with.

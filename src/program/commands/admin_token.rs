@@ -1,4 +1,4 @@
-//! `admin-token`: gets an admin's access again, with nothing but access to a peer's data directory.
+//! `admin-token` restores an admin's access. It needs only access to a peer's data directory.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

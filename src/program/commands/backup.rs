@@ -109,7 +109,7 @@ pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
         to_file(&client, &args).await?
     }
     if !args.stale {
-        // The backup is good even if this fails, as it does with an earlier release.
+        // Ignore an error here, because the backup is still good. The request fails with a peer of an earlier release.
         let _ = tokio::time::timeout(REPORT_TIMEOUT, client.backup_written()).await;
     }
     let status = tokio::time::timeout(REPORT_TIMEOUT, client.backup_status()).await;
@@ -140,7 +140,7 @@ async fn to_file(client: &Client, args: &BackupArgs) -> Done {
             args.file.display()
         )));
     }
-    // The file gets its name when it is complete, so that nobody takes half of a backup for a whole one.
+    // Write under a temporary name and rename at the end, so that nobody mistakes an incomplete backup for a complete one.
     let mut partial = args.file.clone().into_os_string();
     partial.push(format!(".{}.partial", std::process::id()));
     let partial = PathBuf::from(partial);
@@ -185,7 +185,8 @@ async fn write_backup(client: &Client, is_stale: bool, out: &mut impl Write) -> 
         let piece = match piece {
             Ok(piece) => piece,
             Err(error) => {
-                // A stream breaks off without a reason. If the token was deleted meanwhile, this request says so.
+                // A broken stream does not say why it ended. If the cause is that the token was deleted meanwhile, this request reports
+                // it.
                 client.whoami().await?;
                 return Err(Failure::NoAnswer(format!(
                     "the backup broke off after {bytes} bytes ({error}). If the peer could not read its data, its log says so: \
@@ -213,7 +214,7 @@ async fn verify(args: &BackupArgs) -> Done {
     let Unlocked { source, keyring, recovery_key } = unlock(&args.file, key_file).await?;
     let dir = tempfile::tempdir()?;
     eprintln!("restoring into {}, which is deleted afterwards", dir.path().display());
-    // The peer is never started, so it contacts nothing.
+    // This peer is never started, so its addresses are not used.
     let config = PeerConfig::new(dir.path(), "trial", "127.0.0.1:0", "http://127.0.0.1:7700");
     peer::restore(config, &keyring, source).await.map_err(failed)?;
     let key = if recovery_key.is_some() { "recovery key" } else { "keyring" };
@@ -334,7 +335,7 @@ pub(crate) async fn restore(args: RestoreArgs) -> Done {
 fn start_command(args: &RestoreArgs) -> String {
     let peers = args.peers.as_deref().filter(|peers| !peers.is_empty());
     let secret_file = args.peers_secret_file.as_deref().filter(|file| peers.is_some() && !file.is_empty());
-    // A declared peer finds its address and its name in the list.
+    // If the setting `peers` is given, the peer gets its address and its name from that list.
     let has_list = peers.is_some();
     let is_listed = peers.is_some_and(|peers| peers.split(',').any(|addr| addr.trim() == args.peer));
     let flags = [

@@ -207,7 +207,7 @@ pub fn main() -> ExitCode {
     }
     if matches!(&cli.command, Command::Fleet(command) if matches!(**command, FleetCommand::Ssh(_) | FleetCommand::Cp(_)))
     {
-        // OpenSSH replaces this process, which should have no other threads then. So there is no runtime.
+        // Run this command without a runtime. OpenSSH replaces this process, which should have no other threads at that moment.
         return exit(futures::executor::block_on(dispatch(cli)));
     }
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {

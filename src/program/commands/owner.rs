@@ -16,20 +16,20 @@ use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
 use rscaler_cli::failure::Failure;
 
-/// What a peer must be able to open in its data directory.
+/// The files that a peer must be able to open in its data directory.
 const PEER_FILES: [&str; 9] =
     ["identity", "keyring", "lock", "tls", "log", "state", "layers", "blocks", "snapshots"];
 const DEPTH_MAX: u32 = 2;
-/// The `CacheDirectory` of the unit.
+/// The `CacheDirectory` of the systemd unit.
 const SERVICE_CACHE: &str = "/var/cache/rscaler";
 const UNPRIVILEGED_PORT_MIN: u16 = 1024;
 
 /// What a command needs besides its data directory.
 #[derive(Default)]
 pub(super) struct RequiredAccess {
-    /// Files that it reads.
+    /// The files that the command reads.
     pub files: Vec<PathBuf>,
-    /// Each `host:port` on which it listens.
+    /// Each `host:port` on which the command listens.
     pub addresses: Vec<String>,
 }
 
@@ -112,7 +112,8 @@ struct Owner {
 }
 
 impl Owner {
-    /// Who owns the peer in `dir`, or `dir` if it has none. `None` unless this process is root and the owner is not.
+    /// Returns the owner of the peer's files in `dir`, or the owner of `dir` if it contains no peer. Returns `None` unless this process is
+    /// root and the owner is not.
     fn for_root(dir: &Path) -> Option<Owner> {
         let owned: Metadata = dir.join("identity").metadata().or_else(|_| dir.metadata()).ok()?;
         (geteuid().is_root() && owned.uid() != 0).then(|| Owner { user: owned.uid(), group: owned.gid() })

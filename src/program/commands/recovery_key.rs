@@ -18,7 +18,7 @@ use rscaler_cli::failure::{Done, Failure};
 use rscaler_cli::output::Format;
 use rscaler_cli::{connection, output, prompt};
 
-/// A file with a key is read up to this size.
+/// At most this many bytes are read from a key file.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(Subcommand, Debug)]
@@ -122,7 +122,7 @@ impl BackupKey {
         };
         let text = String::from_utf8_lossy(&bytes);
         text.parse().map(BackupKey::Recovery).map_err(|error: KeyError| {
-            // A keyring is binary.
+            // A zero byte suggests a keyring, because keyrings are binary files.
             Failure::Failed(if text.contains('\0') {
                 format!("{name} is not a keyring: {of_keyring}")
             } else {

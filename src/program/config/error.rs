@@ -14,7 +14,7 @@ const ADVERTISE_ADVICE: &str = "name this peer's address in the list with --peer
 /// the file in front of it.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum InvalidValue {
-    // Numbers, durations and sizes.
+    // The following errors are about numbers, durations and sizes.
     #[error("`{0}` is neither true nor false")]
     NotABoolean(String),
     #[error("`{text}` is not a number from 1 to {max}")]
@@ -28,7 +28,7 @@ pub(crate) enum InvalidValue {
     #[error("`{0}` is less than 16MiB, with which no script can start")]
     ScriptLimitTooSmall(String),
 
-    // Addresses.
+    // The following errors are about addresses.
     #[error("`{0}` is not host:port, such as 10.0.0.1:7700")]
     NotHostAndPort(String),
     #[error("`{address}`: {error}")]
@@ -38,7 +38,7 @@ pub(crate) enum InvalidValue {
     #[error("`{0}` is not a URL that begins with http:// or https://")]
     NotAUrl(String),
 
-    // The setting `peers`.
+    // The following errors are about the setting `peers`.
     #[error("other peers can't connect to `{0}`: give the machine's name or address, and its port")]
     WildcardPeer(String),
     #[error("`{0}` is listed twice")]
@@ -52,13 +52,13 @@ pub(crate) enum InvalidValue {
     #[error("{} all lead to this machine: {ADVERTISE_ADVICE}", .0.join(", "))]
     OwnAddressAmbiguous(Vec<String>),
 
-    // The setting `labels`.
+    // The following errors are about the setting `labels`.
     #[error("`{0}` is not a label: use NAME=VALUE, such as `zone=eu-1`")]
     NotALabel(String),
     #[error("a peer has at most {LABELS_MAX} labels")]
     TooManyLabels,
 
-    // Files with secrets. The messages name the file, and never quote its content.
+    // The following errors are about files with secrets. The messages name the file, and never quote its content.
     #[error("`{file}` can't be read: {error}")]
     UnreadableFile { file: String, error: io::Error },
     #[error("standard input: {0}")]
@@ -76,7 +76,7 @@ pub(crate) enum InvalidValue {
     #[error("it is only for a new control plane, and this peer joins one")]
     OnlyForNewControlPlane,
 
-    // Programs.
+    // The following errors are about external programs.
     #[error("there is no program `{0}`")]
     NoPython(String),
     #[error("there is no Java runtime in `{0}`: no lib/server/libjvm.so")]

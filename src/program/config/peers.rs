@@ -10,7 +10,7 @@ use rscaler_ssh::Secret;
 use super::error::InvalidValue;
 use super::read::host_port;
 
-/// The most peers that a control plane can have.
+/// A control plane can have at most this many peers.
 pub(super) const PEERS_MAX: usize = 32;
 /// Where the package and the image keep the data.
 const SYSTEM_DIR: &str = "/var/lib/rscaler";
@@ -39,8 +39,8 @@ impl Peers {
         Some(Declaration::new(&self.addrs, &self.own, self.secret.as_ref()?.expose()))
     }
 
-    /// The default of `peer`. It does not listen on the address of a name: Debian gives a machine's own name a loopback
-    /// address, and a container's name may have none yet.
+    /// Returns the default of the setting `peer`. It never listens on the address that a host name resolves to, because Debian gives a
+    /// machine's own name a loopback address, and a container's name may have no address yet.
     pub(super) fn listen(&self) -> String {
         let (host, port) = split(&self.own);
         if host == "localhost" || self.own.parse::<SocketAddr>().is_ok() {
@@ -49,8 +49,8 @@ impl Peers {
         format!("0.0.0.0:{port}")
     }
 
-    /// The default of `name`: the shortest form of the address that is unique among the peers. A container's host name may change at
-    /// each start.
+    /// Returns the default of the setting `name`: the shortest form of the address that is unique among the peers. The host name is not
+    /// used, because a container's may change at each start.
     pub(super) fn name(&self) -> String {
         let forms: [fn(&str) -> &str; 2] = [short_host, |addr| split(addr).0];
         let name = forms

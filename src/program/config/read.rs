@@ -28,7 +28,8 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 /// The settings that have several items, with commas between them. A file may also have them as a list or as pairs.
 const LISTS: [&str; 3] = ["labels", "peers", "trusted_proxies"];
 const FIRST_START_SETTINGS: [&str; 4] = ["bootstrap", "join", "join_token", "join_token_file"];
-/// The shortest secret of peers, and the shortest given token. That is 128 bits in hexadecimal digits.
+/// The peers' secret, and a token that the user supplies, must have at least this many characters. In hexadecimal digits, that is 128
+/// bits.
 pub(super) const SECRET_CHARS_MIN: usize = 32;
 pub(super) const LABELS_MAX: usize = 16;
 
@@ -453,7 +454,7 @@ fn admin_password(file: &str) -> Result<Secret, InvalidValue> {
     Ok(Secret::new(password))
 }
 
-/// The list or the pairs of the setting `name` in a file, as a flag has them: `zone=eu-1,net=dmz`.
+/// Converts the list or the pairs of the setting `name` in a file to the form that a flag takes, such as `zone=eu-1,net=dmz`.
 fn joined_items(yaml: &str, name: &str) -> Option<String> {
     // Read like a document, so that a label `1.10` does not become `1.1`.
     let settings = rscaler_documents::parse(yaml).ok()?.first()?.to_texts();

@@ -6,7 +6,8 @@ use rscaler_types::DiagnosisFinding as Finding;
 use super::Machine;
 
 impl Machine {
-    /// Reports listed addresses at which another control plane runs, or else those without a peer.
+    /// Reports the listed addresses at which another control plane runs. If there are none, it reports the listed addresses that have no
+    /// peer.
     pub(crate) fn check_declared(&self, state: &State) -> Option<Finding> {
         let rivals = self.rivals.as_ref().map(|rivals| rivals.borrow().addrs.join(", "));
         if let Some(rivals) = rivals.filter(|addrs| !addrs.is_empty()) {

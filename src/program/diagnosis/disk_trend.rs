@@ -1,4 +1,4 @@
-//! Foresees when the disk will be full, from how its spare space has changed since the peer started.
+//! Predicts when the disk will be full, from how its spare space has changed since the peer started.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ const READINGS_MIN: usize = 6 * 60;
 /// Three days of readings are kept, so that each third covers a whole day with its rotations of logs and backups.
 const READINGS_MAX: usize = 3 * 24 * 60;
 
-/// The spare bytes of the disk, oldest first. Clones share them.
+/// The readings of the disk's spare bytes, oldest first. Clones share the same readings.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DiskTrend(Arc<Mutex<VecDeque<u64>>>);
 

@@ -1,4 +1,5 @@
-//! The memory of a peer. Series grow for weeks after they are admitted, and all peers hold the same, so they would run out together.
+//! Checks the memory of a peer. Series keep growing for weeks after they are admitted. All peers hold the same series, so they would all
+//! run out of memory at the same time.
 
 use rscaler_state::State;
 use rscaler_types::DiagnosisFinding as Finding;
@@ -7,7 +8,7 @@ use rscaler_util::memory;
 use super::size;
 
 const CHECK: &str = "memory";
-/// What a trigger keeps of each series that it reads.
+/// The bytes that a trigger keeps in memory for each series that it reads.
 const WATCHED_BYTES: u64 = 256;
 
 /// The memory that the series need, in bytes.

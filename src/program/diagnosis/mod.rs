@@ -30,7 +30,7 @@ use rscaler_sandbox::python::PythonChoice;
 /// A certificate that expires within this number of days is reported.
 const EXPIRY_DAYS_NEAR: i64 = 30;
 
-/// What is to be examined.
+/// The settings and the state of a machine that the checks examine.
 #[derive(Clone, Debug)]
 pub(crate) struct Machine {
     pub data_dir: PathBuf,
@@ -40,12 +40,12 @@ pub(crate) struct Machine {
     allow_unconfined: bool,
     /// The addresses in the setting `peers`.
     declared: Vec<String>,
-    /// Absent unless the peer itself examines its machine.
+    /// The other control planes that were found. This is `None` unless the running peer examines its own machine.
     rivals: Option<watch::Receiver<Rivals>>,
-    /// Whether Java (and below, Python) was found at the start. A peer looks for them only then.
+    /// Whether Java was found at the start. The next field says the same of Python. A peer looks for them only when it starts.
     had_java: bool,
     had_python: bool,
-    /// Empty unless the peer itself examines its machine.
+    /// The trend of the disk's free space. It is empty unless the running peer examines its own machine.
     trend: DiskTrend,
 }
 
@@ -119,7 +119,7 @@ fn read_pem(path: &Path) -> anyhow::Result<String> {
     std::fs::read_to_string(path).map_err(|error| anyhow::anyhow!("{}: {error}", path.display()))
 }
 
-/// Judges how long a certificate is still valid. `what` names it.
+/// Checks how long a certificate is still valid. `what` names the certificate in the finding.
 pub(crate) fn check_expiry(what: &str, certificate: &Certificate) -> Finding {
     let renew = "renew it if it is your own, and reload the peer (`systemctl reload rscaler`, or SIGHUP)";
     let ends = match certificate.ends() {

@@ -1,4 +1,5 @@
-//! The programs that a peer starts, and their confinement. Each is tried, because a file that exists may still not run.
+//! Checks the programs that a peer starts, and their confinement. Each program is started, because a file that exists may still fail to
+//! run.
 
 use std::time::Duration;
 

@@ -13,7 +13,7 @@ use super::size;
 use crate::server::open_files;
 
 const CHECK: &str = "disks";
-/// With less than this above what the peer needs, there is little time left to act.
+/// If the free space exceeds the peer's needs by less than this, there is little time left to act.
 const SPARE_BYTES_MIN: u64 = 1 << 30;
 
 pub(super) fn check(data_dir: &Path, trend: &DiskTrend) -> Vec<Finding> {

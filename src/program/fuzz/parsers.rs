@@ -6,7 +6,7 @@ use rscaler_labels::{Labels, Matcher, NAME, STALE};
 use rscaler_promql::{Options, Query, Samples, SeriesSet, Storage, StorageError};
 use rscaler_scrape::Format;
 
-/// A query is parsed and evaluated, or refused.
+/// Checks that any query is either parsed and evaluated, or refused.
 pub(super) fn promql(data: &[u8]) {
     let Ok(text) = str::from_utf8(data) else { return };
     let _ = (rscaler_promql::selectors(text), rscaler_promql::parse_selector(text));
@@ -18,7 +18,7 @@ pub(super) fn promql(data: &[u8]) {
     let _ = query.range(&storage, 0, 120_000, 30_000, &options);
 }
 
-/// Series that all have the same awkward samples.
+/// A set of series that all have the same samples, which are chosen to be edge cases.
 struct Fixture(Vec<Labels>);
 
 impl Storage for Fixture {
@@ -47,7 +47,7 @@ impl SeriesSet for Fixture {
     }
 }
 
-/// Both formats yield distinct series that can be stored, or a short message.
+/// Checks that parsing either format yields distinct series that can be stored, or a short error message.
 pub(super) fn scrapes(data: &[u8]) {
     const SAMPLES_MAX: usize = 100;
     for format in [Format::Text, Format::OpenMetrics] {

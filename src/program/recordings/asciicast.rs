@@ -7,7 +7,7 @@ use serde_json::json;
 
 use rscaler_gateway::Size;
 
-/// What the first line says.
+/// The fields of a recording's first line.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Header {
     /// The size of the terminal at the beginning.
@@ -42,7 +42,8 @@ impl Recorder {
         (Recorder::default(), format!("{line}\n"))
     }
 
-    /// A line for this output. `None` if it has no complete character. Bytes that are not UTF-8 are replaced.
+    /// Returns the line that records this output, or `None` if the output has no complete character. Bytes that are not UTF-8 are
+    /// replaced.
     pub(crate) fn output(&mut self, at: Duration, bytes: &[u8]) -> Option<String> {
         self.cut.extend_from_slice(bytes);
         let whole = self.cut.len() - cut_bytes(&self.cut);
@@ -68,7 +69,7 @@ fn event(at: Duration, kind: &str, text: &str) -> String {
     format!("{}\n", json!([seconds, kind, text]))
 }
 
-/// How many bytes at the end are the beginning of a character.
+/// Returns how many bytes at the end form an incomplete character.
 fn cut_bytes(bytes: &[u8]) -> usize {
     match bytes.utf8_chunks().last() {
         // Only the bytes of an incomplete character could be continued.

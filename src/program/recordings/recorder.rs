@@ -85,7 +85,7 @@ impl Watcher for VisitRecorder {
 
 struct RecordedProgram {
     run: Terminal,
-    /// `None` for a command without a terminal. Its output may be large, and not for people.
+    /// The recorder is `None` for a command without a terminal, because its output may be large and is not meant for people.
     recorder: Option<Recorder>,
     has_terminal: bool,
     begun: Instant,

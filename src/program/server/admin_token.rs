@@ -13,9 +13,9 @@ use rscaler_util::durable;
 use tokio::time::sleep;
 use tracing::warn;
 
-/// Has the text of the token.
+/// The name of the file that contains the token.
 pub(crate) const FILE: &str = "admin.token";
-/// An empty file that asks for a new token. The peer deletes it when [`FILE`] has that token.
+/// The name of an empty file that requests a new token. The peer deletes it after it has written the token to [`FILE`].
 pub(crate) const REQUEST_FILE: &str = "admin.token.wanted";
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -37,7 +37,7 @@ pub(super) fn first(handle: &Handle, name: Name, data_dir: &Path) -> anyhow::Res
 
 /// Asks the peer of this directory for a new token, now or at its next start.
 pub(crate) fn request(data_dir: &Path) -> io::Result<()> {
-    // This follows no link, which matters if root does it in the directory of another user.
+    // `create_new` does not follow links. That matters if root creates the file in another user's directory.
     match OpenOptions::new().write(true).create_new(true).open(data_dir.join(REQUEST_FILE)) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
         _ => Ok(()),

@@ -43,7 +43,7 @@ const EXPIRY_DAYS_NEAR: i64 = 30;
 pub(super) struct Bound {
     listener: TcpListener,
     tls: Option<Arc<rustls::ServerConfig>>,
-    /// What its certificate is for, if the control plane's authority is to sign one.
+    /// The names for which the peer's certificate is issued, if the control plane's authority has to sign one.
     names: Option<Names>,
     url: String,
     limits: Limits,
@@ -113,7 +113,7 @@ impl Bound {
     }
 }
 
-/// The default limits, but at most half of the open files for clients. Nodes, peers and storage need the rest.
+/// Returns the default limits, but lets clients use at most half of the open files. Nodes, peers and storage need the rest.
 fn limits() -> Limits {
     let usual = Limits::default();
     let half = usize::try_from(open_files::raise() / 2).unwrap_or(usize::MAX);

@@ -15,13 +15,13 @@ use rscaler_server::context::{Backup, CopyStream};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
-/// How many pieces of a backup are read before the previous ones were taken.
+/// At most this many pieces of a backup are read ahead of the consumer.
 const PIECES_AHEAD: usize = 2;
 /// How long a peer that was away may take to fetch the key in use.
 const KEY_TIMEOUT: Duration = Duration::from_secs(20);
 const KEY_PAUSE: Duration = Duration::from_millis(100);
 
-/// What carries out the backup plans on this peer.
+/// Creates the component that carries out the backup plans on this peer.
 pub(super) fn maker(peer: &Peer, handle: Handle, data_dir: &Path) -> Maker {
     let backups = StreamedBackups { backups: peer.backups(), handle: handle.clone() };
     let dir = data_dir.to_path_buf();

@@ -18,7 +18,7 @@ const NAME: &str = "admin";
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// Whether the control plane has neither a token nor a user. The last admin can't be deleted, so then it is new.
+/// Returns whether the control plane has neither a token nor a user. In that case it is new, because the last admin can't be deleted.
 pub(super) fn is_missing(handle: &Handle) -> bool {
     handle.read(|state| {
         [Kind::Token, Kind::User].into_iter().all(|kind| state.objects_of(kind).next().is_none())
@@ -69,8 +69,8 @@ fn put_new(name: &Name, spec: Spec, description: &str) -> Change {
     }
 }
 
-/// Waits until a control plane of `count` declared peers has an admin. The oldest peer creates it once all of them vote. So no
-/// client can store anything that one lost disk would take away.
+/// Waits until a control plane of `count` declared peers has an admin. The oldest peer creates the admin once all peers are voters. So no
+/// client can store data while the loss of one disk could still destroy it.
 pub(super) async fn wait(handle: &Handle, config: &Config, count: usize, status: &watch::Sender<String>) {
     while is_missing(handle) {
         status.send_replace(format!(

@@ -74,7 +74,6 @@ pub(crate) trait Api: Send + 'static {
     );
 }
 
-/// The parts of a peer.
 pub(crate) struct Parts {
     /// Access to the replicated part.
     pub handle: Handle,
@@ -114,7 +113,7 @@ pub(crate) struct Options {
     pub python: Option<python::Python>,
     /// The socket of the demo that this peer belongs to. The demo starts simulated hosts for it.
     pub demo: Option<PathBuf>,
-    /// What it examines for `rscaler doctor`.
+    /// The machine that the peer examines for `rscaler doctor`.
     pub machine: Option<Machine>,
 }
 

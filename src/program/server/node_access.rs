@@ -1,4 +1,4 @@
-//! Connects people with nodes, for the API.
+//! Gives users access to nodes through the API.
 
 use std::sync::Arc;
 
@@ -38,7 +38,8 @@ impl Access {
         Access { handle, targets, visits: Visits::new(pool), terminals }
     }
 
-    /// If this peer is cut off, a sentence that names the host's collector. A terminal can't move there by itself.
+    /// If this peer is cut off from any host, returns a hint that names the peer which reads `host`. A terminal session can't move to
+    /// that peer by itself.
     fn other_peer_hint(&self, host: &Name) -> Option<String> {
         let local = self.handle.local();
         self.handle.read(|state| {

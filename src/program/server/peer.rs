@@ -29,7 +29,7 @@ use crate::diagnosis::DiskTrend;
 use crate::steadiness::Observer;
 use rscaler_metrics::Metrics;
 
-/// How long a peer may take to start before its API's port answers that it is not ready. Until then requests wait.
+/// If a peer takes longer than this to start, its API's port answers that it is not ready. Until then, requests wait.
 const ANSWERED_WITHOUT: Duration = Duration::from_secs(1);
 const OPENING: &str = "this peer is still opening its data";
 /// The name of a restored peer that was given none.
@@ -161,7 +161,8 @@ async fn run_once(
     }
 }
 
-/// `restore` does not know the settings, so a declared peer takes its name from them before the others join it.
+/// Gives a restored peer the name from its settings, before the other peers join it. This is needed because `restore` does not know the
+/// settings.
 async fn name_restored_peer(peer: &mut Peer, wanted: &str) {
     let identity = peer.identity();
     let is_unnamed = identity.origin == Origin::Restore && identity.name == UNNAMED;
@@ -226,7 +227,7 @@ async fn answer_while_starting<T>(
     }
 }
 
-/// A running peer, which also stops if it must give way to a restored one.
+/// A running peer. It also stops if it has to set its data aside and join a restored control plane.
 struct Member {
     peer: Peer,
     giving_way: BoxFuture<'static, String>,
@@ -271,7 +272,7 @@ fn failed(peer: &Peer) -> impl Future<Output = String> + use<> {
 
 /// Stops this process when standard input ends, because then the program that started it is gone.
 pub(crate) fn stop_when_stdin_ends() {
-    // On its own thread, because reading standard input can't be cancelled.
+    // Read on a separate thread, because reading standard input can't be cancelled.
     let watch = std::thread::Builder::new().name("stdin".to_string()).spawn(|| {
         let _ = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
         let this = rustix::process::getpid();

@@ -35,7 +35,7 @@ pub(crate) struct PeerAnswerer(Erased<Inner>);
 
 /// The parts of this peer that questions are about.
 pub(crate) struct LocalServices {
-    /// Absent in tests without a data directory.
+    /// The machine that `doctor` examines. It is `None` in tests without a data directory.
     pub machine: Option<Machine>,
     pub observer: Arc<Observer>,
     pub forwarder: Forwarder,
@@ -151,7 +151,7 @@ fn invalid_question(error: impl ToString) -> Fault {
 
 impl Inner {
     async fn connection(&self, question: &ConnectionQuestion) -> Result<Vec<ReportedStep>, EngineError> {
-        // The profile may have just been saved through another peer.
+        // Catch up with the log first, because the profile may have just been saved through another peer.
         self.handle.linearize().await?;
         let record = Arc::new(ReplicatedHostKeys::new(self.handle.clone()));
         Ok(connection_check::run(&self.targets, record, question).await)
@@ -209,7 +209,7 @@ impl Inner {
                 Err(fault) => JvmAnswer::Fault { kind: fault.kind.code().to_string(), text: fault.text },
             }),
             Subject::FabricTasks(file) => {
-                // The file may have just been saved through another peer.
+                // Catch up with the log first, because the file may have just been saved through another peer.
                 self.handle.linearize().await?;
                 serde_json::to_vec(&self.fabric_tasks(&file).await)
             }

@@ -14,7 +14,8 @@ pub(crate) struct Reloader {
 }
 
 impl Reloader {
-    /// From now on SIGHUP does not end the process. One that comes while the peer starts is handled afterwards.
+    /// Installs the handler, so that SIGHUP no longer ends the process. A SIGHUP that arrives while the peer starts is handled after the
+    /// start.
     pub(crate) fn new(flags: Flags) -> std::io::Result<Reloader> {
         Ok(Reloader { flags, hangups: signal(SignalKind::hangup())? })
     }

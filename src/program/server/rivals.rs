@@ -1,7 +1,8 @@
 //! Detects another control plane among the addresses in the setting `peers`.
 //!
-//! If all disks are lost, the peers create a new control plane before anybody can restore a backup on one of them. The new one gives
-//! way to the restored one, unless somebody has used it. In all other cases, a person must choose.
+//! If all disks are lost, the peers create a new control plane before anybody can restore a backup on one of them. The peers of the new
+//! control plane then set their data aside and join the restored one, unless somebody has already used the new one. In all other cases, a
+//! person must choose.
 
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use tracing::error;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// What was found last.
+/// The result of the last search for another control plane.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Rivals {
     /// The listed addresses with peers of another control plane.
@@ -27,7 +28,7 @@ pub(crate) struct Rivals {
     pub gives_way: bool,
 }
 
-/// Keeps `found` up to date. Ends only if this peer must give way, and says why.
+/// Keeps `found` up to date. It returns only if this peer must join the restored control plane, and then returns the reason.
 pub(super) fn watch(
     declaration: Declaration,
     identity: Identity,
@@ -60,7 +61,7 @@ pub(super) fn watch(
     .boxed()
 }
 
-/// The listed peers that have data. Asks nobody while all of them answer as members of this control plane.
+/// Returns the listed peers that have data. It sends no requests as long as all of them answer as members of this control plane.
 async fn probe(declaration: &Declaration, identity: &Identity, handle: &Handle) -> Vec<(String, Probed)> {
     let members = handle.members().await;
     let addrs: Vec<&str> = declaration.others().collect();

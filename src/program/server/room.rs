@@ -46,7 +46,7 @@ pub(super) async fn wait(data_dir: &Path, api: Option<&Bound>, was_full: bool) -
     if std::fs::read("/proc/self/comm").is_ok_and(|name| name == b"exe\n") {
         restore_name();
     }
-    // Keeps the directory locked while files are deleted.
+    // This value keeps the directory locked while files are deleted.
     let data = DataDir::open(data_dir)?;
     let (free, enough) = free_up_space(&data, was_full).await?;
     // After a restart, always wait at least once: if a quota is used up, the disk seems to have space.

@@ -34,7 +34,7 @@ const TIMEOUT: Duration = Duration::from_millis(1000);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The pause after a refusal, which usually lasts longer.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
-/// The longest time until a suspension of the machine is noticed.
+/// The loop wakes up at least this often, so that it notices a suspension of the machine.
 const PULSE: Duration = Duration::from_millis(500);
 /// Work without a lease ends this long before the control plane gives it to another peer.
 const STALL_MARGIN: Duration = Duration::from_secs(5);
@@ -70,7 +70,7 @@ pub struct Session {
 /// Why a session is no longer held.
 enum End {
     Stopped,
-    /// Its lease has run out, for this reason.
+    /// The session's lease has expired. The string gives the reason.
     Lapsed(String),
 }
 
@@ -99,7 +99,7 @@ impl Session {
         stop.cancelled().await;
     }
 
-    /// Holds the sessions of one boot id through stalls. Returns when the peer stops, or gives them up.
+    /// Keeps the sessions of one boot id, and resumes them after stalls. Returns when the peer stops, or gives up on this boot id.
     async fn keep(&self, boot: u128, mut session: u64, drain: &CancellationToken, stop: &CancellationToken) {
         let mut valid_until = self.keeper.now();
         while let End::Lapsed(why) = self.hold(session, &mut valid_until, drain, stop).await {
@@ -125,7 +125,7 @@ impl Session {
         self.close(session, false).await;
     }
 
-    /// Waits until another peer may soon get the work of a session whose lease was valid until this time.
+    /// Waits until shortly before another peer may get the work of a session whose lease ended at `valid_until`.
     async fn give_up(&self, valid_until: Moment) {
         awake::sleep(ASK_MIN).await;
         while self.keeper.now()

@@ -131,7 +131,7 @@ async fn hand_over_work(
 
     let for_attempts = limits.left().saturating_sub(limits.reserve());
     announce_wait(&running_tasks(handle), for_attempts);
-    // Commands get this time, too, because a handover loses their result and some of their output.
+    // Running commands also get this time to finish, because a handover loses their result and some of their output.
     if !services.ended("executors", for_attempts).await {
         stops.attempts.cancel();
         let only_commands = async {
@@ -157,7 +157,7 @@ async fn hand_over_work(
 
 struct RunningTask {
     id: TaskId,
-    /// Whether another attempt can attach to it.
+    /// Whether another attempt can attach to this attempt's command and continue it.
     is_resumable: bool,
 }
 
@@ -214,7 +214,7 @@ async fn wait_drained(handle: &Handle, limit: Duration) {
     let mut notices = handle.subscribe();
     let wait = async {
         while !is_drained() {
-            // Wait for any notice. If one was missed, the timeout helps.
+            // Wait for any notice. The timeout ensures that the state is checked again even if a notice was missed.
             let _ = timeout(Duration::from_millis(200), notices.recv()).await;
         }
     };

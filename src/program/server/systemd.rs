@@ -9,7 +9,7 @@ use rscaler_handle::Handle;
 use sd_notify::NotifyState;
 use tracing::warn;
 
-/// The time for the end of the process, after the grace period.
+/// The time that the process gets to exit after the grace period.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Sets the line that `systemctl status` shows.

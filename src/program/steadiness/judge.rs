@@ -28,8 +28,8 @@ const OWN_WEIGHT: i64 = 3;
 const RESTART_MS: i64 = 10_000;
 /// The session of a peer that has died ends within this time.
 const SESSION_END_MS: i64 = 60_000;
-/// A majority of the peers is expected to start within this time after the first one. If no session is known to have opened in that
-/// time, its event is too old to be seen.
+/// A majority of the peers is expected to start within this time after the first one. If no session is known to have opened in that time,
+/// the event for it is assumed to be too old to be seen.
 const STARTING_MS: i64 = 600_000;
 /// After a control plane has started, the sessions of its former processes end within this time.
 const SETTLING_MS: i64 = 5000;
@@ -38,9 +38,9 @@ const SETTLING_MS: i64 = 5000;
 #[derive(Debug, Default)]
 pub(super) struct PeerHistory {
     pub name: String,
-    /// Its newest record. Older versions have none.
+    /// The peer's newest record. Peers of older versions have none.
     pub record: Option<Record>,
-    /// Whether it did not answer just now.
+    /// Whether the peer failed to answer the last request for its record.
     pub is_silent: bool,
     /// When its sessions were lost.
     pub sessions_lost: Vec<i64>,
@@ -127,12 +127,12 @@ impl PeerHistory {
         })
     }
 
-    /// Why the peer has no record of this time, if that may be the cause of a disturbance.
+    /// Returns why the peer has no record of this time, if that absence may have caused a disturbance.
     fn absence(&self, at: i64) -> Option<Cause> {
         if self.is_silent && self.record.as_ref().is_none_or(|record| record.until <= at + SLACK_MS) {
             return Some(Cause::Silent);
         }
-        // A process that is started again at once may be there before the others notice the end of the former one.
+        // A process that is restarted at once may already run before the other peers notice that the previous one has ended.
         let started = self.record.as_ref()?.starts().filter(|started| *started > at - LEAD_MS).min()?;
         let was_lost =
             self.sessions_lost.iter().any(|lost| (at - SLACK_MS..at + SESSION_END_MS).contains(lost));
@@ -202,7 +202,7 @@ fn outages(all: &[Disturbance]) -> usize {
     count
 }
 
-/// The likely cause, the peer at which it lies, and what was measured there.
+/// Returns the likely cause of a disturbance, the peer at which the cause occurred, and the value that was measured there.
 fn explain(peers: &Peers, disturbance: &Disturbance) -> (Cause, PeerId, i64) {
     let &Disturbance { kind, peer, from, to } = disturbance;
     let Some(own) = peers.get(&peer) else { return (Cause::Unknown, peer, 0) };
@@ -224,7 +224,7 @@ fn explain(peers: &Peers, disturbance: &Disturbance) -> (Cause, PeerId, i64) {
     let cuts =
         own.symptoms(from - SLACK_MS, to + CUT_NOTICED_MS).filter(|(cause, ..)| *cause == Cause::Network);
     if let Some(ms) = cuts.map(|(_, cut, _)| cut.to - cut.from).max() {
-        // The network is not to blame if the others were not there.
+        // Don't blame the network if the other peers were not running.
         let mut others = peers.iter().filter(|(id, _)| **id != peer);
         let absent = others.find_map(|(id, known)| Some((known.absence(from)?, *id, 0)));
         return absent.unwrap_or((Cause::Network, peer, ms));

@@ -14,11 +14,11 @@ const SEARCH_EVERY: u32 = 10;
 pub(super) struct Waits {
     /// The longest time for which one of the urgent threads was ready to run and had no CPU.
     pub cpu: i64,
-    /// The control group had used up its CPU time.
+    /// How long the control group was throttled, because it had used up its CPU time.
     pub throttled: i64,
-    /// The hypervisor ran something else, on the average CPU.
+    /// How long the hypervisor ran other machines, averaged over all CPUs.
     pub stolen: i64,
-    /// All processes waited for memory.
+    /// How long all processes waited for memory.
     pub memory: i64,
 }
 

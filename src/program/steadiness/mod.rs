@@ -1,8 +1,8 @@
 //! Notices repeated elections, expired leases and lost sessions, and finds their likely cause.
 //!
-//! Each peer watches itself ([`watch`]), and keeps a [`record`] in memory. Any peer can gather the records of all and
-//! [`judge`] them. Nothing of this is replicated, because it must work while nothing can be committed, and nothing is decided
-//! by it. Only lost sessions come from the replicated events.
+//! Each peer watches itself ([`watch`]), and keeps a [`record`] in memory. Any peer can gather the records of all peers and [`judge`]
+//! them. The records are not replicated, because this must work while nothing can be committed, and no decision depends on them. Only lost
+//! sessions come from the replicated events.
 
 mod judge;
 mod kernel;
@@ -39,10 +39,10 @@ const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);
 pub(crate) struct Observer {
     handle: Handle,
     metrics: Arc<Metrics>,
-    /// Absent in tests without a log.
+    /// How long the log's syncs have taken. It is `None` in tests without a log.
     syncs: Option<SyncTimes>,
     record: Mutex<Record>,
-    /// Locked while the others are asked, so that many callers cause one round of questions.
+    /// This lock is held while the other peers are asked, so that concurrent callers cause only one round of requests.
     gathered: tokio::sync::Mutex<GatheredRecords>,
     verdict: Mutex<Steadiness>,
 }

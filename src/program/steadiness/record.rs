@@ -9,7 +9,7 @@ use rscaler_lease::Moment;
 
 /// How long incidents are kept.
 pub(super) const KEPT_MS: i64 = 3_600_000;
-/// The most incidents that are kept. If there are more, the oldest are dropped.
+/// At most this many incidents are kept. If there are more, the oldest are dropped.
 const INCIDENTS_MAX: usize = 2000;
 /// Symptoms of the same cause that follow each other are one incident, of at most this length.
 const MERGED_MS_MAX: i64 = 10_000;
@@ -30,23 +30,23 @@ pub(super) fn millis(duration: Duration) -> i64 {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Cause {
-    /// Its process did not run, and did not wait for a CPU either.
+    /// The peer's process did not run, and did not wait for a CPU either.
     Paused,
-    /// Its threads waited for a CPU.
+    /// The peer's threads waited for a CPU.
     Cpu,
-    /// Its control group had used up its CPU time.
+    /// The peer's control group had used up its CPU time.
     CpuLimit,
     /// The hypervisor ran other machines.
     Steal,
-    /// It waited for memory.
+    /// The peer waited for memory.
     Memory,
-    /// A sync of its log was slow.
+    /// A sync of the peer's log was slow.
     Disk,
-    /// It did not reach the leader or a majority.
+    /// The peer could not reach the leader or a majority.
     Network,
-    /// It has not answered since.
+    /// The peer has not answered since the disturbance.
     Silent,
-    /// Its process ended without an orderly stop.
+    /// The peer's process ended without an orderly stop.
     Crash,
     /// No cause was found, or a newer peer has sent a cause that this version does not know.
     #[serde(other)]
@@ -56,13 +56,13 @@ pub(super) enum Cause {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "type")]
 pub(super) enum IncidentKind {
-    /// `term` got a leader. It is planned if the `former` leader had handed over.
+    /// A leader was elected for `term`. The election is planned if the `former` leader had handed over its leadership.
     Election { term: u64, former: PeerId, is_planned: bool },
     /// This peer had no valid lease.
     LeaseExpired,
-    /// This peer lost time: at worst `ms` in one measurement.
+    /// This peer was delayed. `ms` is the longest delay in one measurement.
     Symptom { cause: Cause, ms: i64 },
-    /// An earlier process of this peer began to watch.
+    /// An earlier process of this peer started and began to record incidents.
     Started,
     /// A newer peer has sent a kind of incident that this version does not know.
     #[serde(other)]
@@ -79,7 +79,7 @@ pub(super) struct Incident {
 /// The incidents of one peer, the oldest first. All times are those of [`now_ms`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Record {
-    /// When its process began to watch.
+    /// When the peer's process began to record incidents.
     pub(super) since: i64,
     /// Up to when the record is complete.
     pub(super) until: i64,
@@ -129,7 +129,7 @@ impl Record {
         earlier.map(|incident| incident.from).chain([self.since])
     }
 
-    /// Keeps what an earlier process of the same peer had noticed, since the peer itself has forgotten it.
+    /// Adds the incidents from the record of an earlier process of the same peer, because the restarted peer no longer has them.
     pub(super) fn continue_from(&mut self, earlier: &Record) {
         let mut forgotten: Vec<Incident> =
             earlier.incidents.iter().filter(|incident| incident.to < self.since).copied().collect();

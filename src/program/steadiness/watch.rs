@@ -100,7 +100,7 @@ impl Observer {
 struct Meter {
     kernel: Kernel,
     since: i64,
-    /// By how much the loop has woken up late since then, in all.
+    /// The total time by which the loop has woken up late during this measurement.
     late: i64,
     /// The time that was lost in the previous measurement.
     lost_before: i64,
@@ -112,7 +112,8 @@ impl Meter {
     }
 }
 
-/// The wait that accounts for at least half of the lost time. The others are tried before `cpu`, which may include them.
+/// Returns the kind of wait that accounts for at least half of the lost time. `cpu` is checked last, because it may include the other
+/// waits.
 fn cause_of_delay(late: i64, waits: Waits) -> Cause {
     let candidates = [
         (Cause::CpuLimit, waits.throttled),
@@ -124,7 +125,7 @@ fn cause_of_delay(late: i64, waits: Waits) -> Cause {
     found.map_or(Cause::Paused, |(cause, _)| cause)
 }
 
-/// Follows the lease.
+/// Tracks whether this peer holds its lease, to detect when it has expired.
 #[derive(Default)]
 struct LeaseTracker {
     has_begun: bool,
@@ -147,7 +148,7 @@ impl LeaseTracker {
     }
 }
 
-/// Follows the leader.
+/// Tracks the leader, to detect elections.
 #[derive(Default)]
 struct LeaderTracker {
     /// The last term that had a leader, and that leader.
@@ -165,7 +166,8 @@ impl LeaderTracker {
         })
     }
 
-    /// Whether the leader is out of reach. During an election there is none either, but then the term is a new one.
+    /// Returns whether this peer can't reach the leader. During an election there is no leader either, but that case is recognised by its
+    /// new term.
     fn is_leader_missed(&self, now: Leadership) -> bool {
         now.leader.is_none() && self.last.is_some_and(|(term, _)| term == now.term)
     }

@@ -19,7 +19,7 @@ impl Cause {
         Cause::Unknown,
     ];
 
-    /// Its name in the API and in metrics.
+    /// Returns the name of the cause in the API and in metrics.
     pub(super) fn name(self) -> &'static str {
         match self {
             Cause::Paused => "paused",
@@ -123,7 +123,7 @@ fn saturating_u32(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 
-/// `a, b and c`.
+/// Joins the items in the form `a, b and c`.
 fn listed(items: &[String]) -> String {
     match items {
         [most @ .., last] if !most.is_empty() => format!("{} and {last}", most.join(", ")),

@@ -23,7 +23,7 @@ use targets::WithTargets;
 /// The format of log lines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum LogFormat {
-    /// For people.
+    /// Plain text, for people to read.
     #[default]
     Text,
     /// One JSON object per line, for programs.

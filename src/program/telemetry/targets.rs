@@ -1,4 +1,4 @@
-//! The targets of log lines. People's filters and alerts name them, so they stay the same when a module moves.
+//! The targets of log lines. Users' filters and alerts refer to them, so they must stay the same when a module moves.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-/// Each target with the path of its module. A module that logs gets a row when it moves.
+/// Each target with the path of its module. Add a row here when you move a module that logs.
 const TARGETS: &[(&str, &str)] = &[
     ("rscaler::cli::server", "rscaler::commands::server"),
     ("rscaler::collectors", "rscaler_collectors"),
@@ -27,7 +27,7 @@ const TARGETS: &[(&str, &str)] = &[
     ("rscaler_api::server::upgrade", "rscaler_server::server::pending_upgrade"),
     ("rscaler_api::streams", "rscaler_server::limits::streams"),
     ("rscaler_raft::engine::consensus::mend", "rscaler_replication::engine::consensus::integrity::mend"),
-    // The first row that fits counts, so whole crates come after their modules.
+    // The first matching row is used, so whole crates are listed after their modules.
     ("rscaler_api", "rscaler_server"),
     ("rscaler_raft", "rscaler_replication"),
 ];
@@ -38,7 +38,7 @@ pub(super) fn with_module_paths(filter: &str) -> String {
     for directive in filter.split(',').map(str::trim) {
         let (target, rest) = directive.split_at(directive.find(['[', '=']).unwrap_or(directive.len()));
         for (name, present) in TARGETS {
-            // A directive holds for all targets that begin with its own.
+            // A directive applies to all targets that begin with the directive's target.
             if let Some(inner) = target.strip_prefix(name) {
                 added.push((target.len(), format!("{present}{inner}{rest}")));
             } else if name.starts_with(target) && !present.starts_with(target) {
@@ -52,7 +52,7 @@ pub(super) fn with_module_paths(filter: &str) -> String {
     added.chain([filter.to_string()]).collect::<Vec<_>>().join(",")
 }
 
-/// The target of a module, if it is not its path.
+/// Returns the log target of a module, if it differs from the module's path.
 fn target_of(module: &str) -> Option<String> {
     TARGETS.iter().find_map(|(target, path)| {
         let inner = module.strip_prefix(path).filter(|inner| inner.is_empty() || inner.starts_with("::"))?;

@@ -1,4 +1,5 @@
-//! The log line of an event. Logs travel further than the API, so a line has no commands, arguments, output or changed fields.
+//! The log line of an event. Logs may reach more readers than the API does, so a line contains no commands, arguments, output or changed
+//! fields.
 
 use rscaler_model::{EventKind, FactDetail, FactType, Name, facts};
 use rscaler_types::{Event, EventSeverity};
@@ -10,7 +11,7 @@ const WITHHELD: &str = "[not logged]";
 
 pub(super) fn write(stored: &rscaler_model::Event) {
     let Event { id, at, actor, address, fact, text, severity, .. } = loggable(stored);
-    // `tracing` needs the level as a constant.
+    // A macro is used here, because `tracing` needs the level as a constant.
     macro_rules! log_at {
         ($level:expr) => {
             tracing::event!(
@@ -41,7 +42,8 @@ pub(super) fn write(stored: &rscaler_model::Event) {
     }
     match severity {
         EventSeverity::Info | EventSeverity::Ok => log_at!(Level::INFO),
-        // The level `error` is for faults of the peer itself, and operators may be paged for it.
+        // Error events are logged as warnings. The level `error` is reserved for faults of the peer itself, and operators may be paged for
+        // it.
         EventSeverity::Warning | EventSeverity::Error => log_at!(Level::WARN),
     }
 }
@@ -58,7 +60,7 @@ pub(super) fn loggable(stored: &rscaler_model::Event) -> Event {
             _ => {}
         }
     }
-    // The text falls back on the message if that has no known form.
+    // Withhold the message too, because the event's text falls back to the message if that has no known form.
     let message = WITHHELD.to_string();
     Event::from(&rscaler_model::Event { fact: Some(Box::new(fact)), message, ..stored.clone() })
 }

@@ -28,7 +28,7 @@ use tracing::{debug, error, warn};
 
 /// The `tracing` target of event lines. Don't rename it, because users' log filters refer to it.
 const TARGET: &str = "rscaler::events";
-/// The most events that are read under one lock of the state.
+/// At most this many events are read under one lock of the state.
 const BATCH_MAX: usize = 200;
 /// The pause after each batch, in which other threads can write their lines.
 const BATCH_PAUSE: Duration = Duration::from_millis(5);
@@ -79,7 +79,7 @@ impl EventLog {
         }
     }
 
-    /// Ends only between batches, so that the position includes each line that was written.
+    /// Logs events until `end`. It stops only between batches, so that the position includes each line that was written.
     async fn log_until(&self, end: impl Future<Output = ()>) {
         let mut end = pin!(end);
         tokio::select! {
@@ -124,7 +124,7 @@ impl EventLog {
         let Some(last) = batch.last().map(|event| event.id) else { return };
         let after = self.position.borrow().0;
         let write_line = Arc::clone(&self.write_line);
-        // A write to stderr blocks while its reader is slow.
+        // Write on a blocking thread, because a write to stderr blocks while its reader is slow.
         let writing = spawn_blocking(move || {
             let missing = last.0 - after - batch.len() as u64;
             if missing > 0 {
@@ -150,7 +150,7 @@ impl EventLog {
         }
     }
 
-    /// Returns whether the state has the position now.
+    /// Commits the position of the last logged event. Returns whether the state has that position now.
     async fn commit_position(&self) -> bool {
         let position = *self.position.borrow();
         if position <= self.handle.read(last_logged_event).unwrap_or_default() {

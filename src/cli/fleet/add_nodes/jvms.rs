@@ -11,7 +11,7 @@ use super::{AddArgs, Host};
 use crate::failure::Failure;
 use crate::output::cell;
 
-/// The JVMs of a host that it does not read yet.
+/// Returns the JVMs on a host that are not monitored yet.
 async fn find(client: &Client, host: &Host) -> Result<Vec<FoundJvm>, Failure> {
     let found = find_jvms(client, &host.name).await?;
     match found.failure {
@@ -61,7 +61,7 @@ pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) ->
     Ok(has_added)
 }
 
-/// Returns whether the host reads the JVM now.
+/// Adds the JVM to its host. Returns whether the JVM is monitored now.
 async fn watch(client: &Client, host: &Host, jvm: &FoundJvm) -> Result<bool, Failure> {
     let title = format!("JVM `{}` of `{}`", jvm.name, host.name);
     let watched = match watch_jvm(client, &host.name, jvm.pid).await {

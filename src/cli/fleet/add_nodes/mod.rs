@@ -1,7 +1,8 @@
-//! `nodes add`: from an address to a watched host. [`plan`] makes the documents, [`trust`] gets each host to the login, [`jvms`]
+//! `nodes add` turns an address into a monitored host. [`plan`] makes the documents, [`trust`] checks each host's key and login, [`jvms`]
 //! looks for its JVMs, and [`services`] for its other services.
 //!
-//! It changes no object that exists, but for adding JVMs to a node. A host that does not let it in is deleted again, so the same command can be corrected and repeated.
+//! The command changes no existing object, except that it adds JVMs to a node. If the login to a host fails, the host is deleted again, so
+//! the same command can be corrected and repeated.
 
 mod jvms;
 pub(crate) mod packs;
@@ -71,7 +72,7 @@ pub struct AddArgs {
 }
 
 impl AddArgs {
-    /// The options with which hosts that exist are searched again.
+    /// Returns the options for searching hosts that were added earlier.
     fn of_known_hosts(cluster: Name, jvms: bool) -> AddArgs {
         AddArgs {
             hosts: Vec::new(),
@@ -158,7 +159,7 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
         watch(client, &cluster, &wanted, &args.notify).await?;
     }
     if args.services {
-        // A script that gives --yes expects no question.
+        // With --yes, the command must not ask, because a script may be calling it.
         let consent = match (args.grant, args.yes) {
             (true, _) => Consent::Given,
             (false, true) => Consent::Withheld,
@@ -223,7 +224,7 @@ async fn received(kind: SignalKind) {
     }
 }
 
-/// Reports new objects, given by their kinds and names. The triggers share a line.
+/// Prints the kinds and names of new objects. All triggers are printed on one line.
 pub(super) fn print_created<'a>(
     objects: impl Iterator<Item = (&'a str, &'a str)>,
     has_default_receivers: bool,

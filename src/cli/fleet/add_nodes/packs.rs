@@ -82,7 +82,7 @@ const COLUMNS: &[Column<Listed>] = &[
     ("description", |pack| cell(&pack.description)),
 ];
 
-/// Calls `connect` only if it needs a control plane, which `show` does not.
+/// Runs `rscaler packs`. It calls `connect` only if the subcommand needs a control plane; `show` does not.
 pub(crate) async fn run(
     connect: impl Fn() -> Result<Client, Failure>,
     format: Format,

@@ -18,7 +18,7 @@ use crate::output::field;
 use crate::{confirm, prompt};
 
 const HOSTS_MAX: usize = 1000;
-/// The most bytes that are read from a key file. This is more than the control plane accepts, so it refuses a larger file.
+/// At most this many bytes are read from a key file. This is more than the control plane accepts, so it refuses a larger file.
 const KEY_BYTES_MAX: u64 = 128 << 10;
 /// How many times the plan is tried if other users take the same names meanwhile.
 const TRIES_MAX: u32 = 8;
@@ -109,7 +109,8 @@ impl Plan {
         name.and_then(|name| self.profiles.get(name)).unwrap_or(&Value::Null)
     }
 
-    /// The known host whose name was given in place of its address. Another name, cluster, port or profile means another machine.
+    /// Finds the known host whose name was given in place of its address. If the arguments give another name, cluster, port or profile,
+    /// they mean a different machine.
     fn host_named<'a>(
         &self,
         nodes: &'a BTreeMap<String, Value>,
@@ -203,7 +204,7 @@ impl Plan {
         Ok(name)
     }
 
-    /// Asks for the passphrase of the key, if it has one. Returns false if a name was taken.
+    /// Creates the planned objects, and asks for the passphrase of the key if it has one. Returns false if a name was taken meanwhile.
     async fn create(&mut self, client: &Client) -> Result<bool, Failure> {
         if self.documents.is_empty() {
             return Ok(true);

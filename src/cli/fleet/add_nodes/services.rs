@@ -1,6 +1,6 @@
-//! The search for the services of hosts, for `packs add` and `nodes add --services`.
+//! Searches hosts for their services, for `packs add` and `nodes add --services`.
 //!
-//! The search contacts no service. So only the first readings can show which grants a service needs.
+//! The search does not connect to any service. So only the first readings can show which grants a service needs.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,6 @@ use crate::output::cell;
 /// After so many hosts of a cluster, only services that were not found yet are shown.
 const HOSTS_SHOWN_MAX: usize = 24;
 
-/// The result of a search.
 #[derive(Default)]
 pub(super) struct Found {
     /// The packs whose service runs on any of the hosts.

@@ -39,7 +39,7 @@ pub(super) async fn log_in(client: &Client, args: &AddArgs, hosts: &mut [Host]) 
     test_all(client, args, new.into_iter().map(|(host, key)| (host, Some(key.key))).collect()).await;
 }
 
-/// Asks on a thread that nobody waits for, so that Ctrl-C can still clean up.
+/// Asks for confirmation on a detached thread, so that the command can still clean up after Ctrl-C.
 pub(crate) async fn is_confirmed(yes: bool, what: &'static str) -> bool {
     let (answer, answered) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || answer.send(confirm(yes, what).is_ok()));
@@ -92,7 +92,7 @@ async fn test<'a>(
     offered.flatten().filter(|key| !key.changed).map(|key| (host, key))
 }
 
-/// Whether the user has given fingerprints, and the peer has accepted a key that has none of them.
+/// Returns whether the user has given fingerprints, and the peer has accepted a key that matches none of them.
 fn has_other_key(test: &HostTest, given: &[String]) -> bool {
     let accepted = test.connection.steps.iter().find(|step| step.ok && step.step == ConnectionStage::HostKey);
     let Some(step) = accepted else { return false };

@@ -13,7 +13,7 @@ use crate::objects::kind;
 use crate::output;
 use crate::output::Format;
 
-/// The headings of a report that depend on the tool.
+/// The headings of an import's report that depend on the tool whose configuration is imported.
 pub(super) struct Titles {
     pub(super) commands: &'static str,
     pub(super) differences: &'static str,
@@ -43,7 +43,7 @@ pub(crate) struct Import {
     /// What works differently in rscaler.
     pub(super) differences: Vec<String>,
     names: BTreeSet<(Kind, Name)>,
-    /// The last number that was appended to each name. Thousands of objects may want the same one.
+    /// The last number that was appended to each name. It is remembered because thousands of objects may want the same name.
     numbers: BTreeMap<(Kind, String), usize>,
 }
 
@@ -145,7 +145,7 @@ fn is_name_character(character: char) -> bool {
     character.is_ascii_alphanumeric() || "._-".contains(character)
 }
 
-/// Appends a number above 1, and shortens `base` so that the name fits. `base` must be made of valid characters.
+/// Appends `number` if it is above 1, and shortens `base` so that the name fits. `base` must consist of valid characters.
 fn numbered_name(base: &str, number: usize) -> Name {
     let suffix = if number == 1 { String::new() } else { format!("-{number}") };
     let length = base.len().min(Name::BYTES_MAX - suffix.len());

@@ -114,7 +114,7 @@ async fn convert_on_peer(
     Ok(serde_json::from_value(answer)?)
 }
 
-/// The warning about a dashboard that 0.1.0 has imported under another name, so that `apply` would add a second one.
+/// Returns a warning if version 0.1.0 imported this dashboard under another name, because `apply` would then add a second copy.
 fn earlier_name(title: &str, name: &Name) -> Option<String> {
     let title = title.to_ascii_lowercase();
     let words: Vec<&str> =

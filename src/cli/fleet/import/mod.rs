@@ -1,5 +1,5 @@
-//! `import`: turns the configuration of other tools into documents for `rscaler apply`. It needs no peer, but
-//! [`prometheus`] and [`grafana`] ask one, if they know one, which metrics it has.
+//! `import` turns the configuration of other tools into documents for `rscaler apply`. It needs no peer. But if a peer is configured,
+//! [`prometheus`] and [`grafana`] ask it which metrics it has.
 //!
 //! [`documents`] collects the documents of any tool, checks them like the control plane does, and prints them.
 

@@ -43,7 +43,7 @@ pub(super) fn rows(mbean: &Mbean) -> Vec<Row> {
     rows
 }
 
-/// The values in composite data, each after its key. The parts of a key have dots between them.
+/// Returns the values in composite data as pairs of key and value. The parts of a nested key are joined by dots.
 pub(super) fn leaves(value: &Value) -> Vec<(String, String)> {
     let mut out = Vec::new();
     unfold(value, "", 0, &mut out);

@@ -15,7 +15,7 @@ use crate::output;
 use crate::output::{Format, field};
 use crate::values;
 
-/// The most MBeans that are shown.
+/// The command shows at most this many MBeans.
 const MBEANS_MAX: usize = 5000;
 
 /// What can be done with JVMs.

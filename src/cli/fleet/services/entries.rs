@@ -20,7 +20,7 @@ use crate::{complete, values};
 
 /// How often a change is tried while others edit the same cluster.
 const TRIES: usize = 5;
-/// The part of a counter's `timeout` that no single server gets.
+/// This part of a counter's `timeout` is reserved, so no single server can use it.
 const READING_RESERVE: Duration = Duration::from_secs(5);
 /// The size limit for a CA certificate. The certificate is stored in the cluster's document, which may have 32 KiB in all.
 const CA_BYTES_MAX: u64 = 16 * 1024;
@@ -297,7 +297,8 @@ fn covers_whole_host(service: &ServiceStatus) -> bool {
     service.server.is_none() && !packs::with_servers().any(|pack| pack == service.pack)
 }
 
-/// Containers are not listed as services. Only their engine is, and its name begins theirs.
+/// Returns whether this service is the engine that runs the container. Only engines are listed as services, and a container's name begins
+/// with the name of its engine.
 fn is_engine_of(service: &ServiceStatus, container: &str) -> bool {
     container.starts_with(&format!("{}/", name_of(service)))
 }

@@ -118,7 +118,7 @@ fn is_among(service: &ServiceStatus, services: &[ServiceStatus]) -> bool {
     services.iter().any(|other| other.node == service.node && name_of(other) == name_of(service))
 }
 
-/// Runs each script as a run of its own. Returns the services that are `chosen`, after their next reading.
+/// Starts a separate run for each script. Returns the `chosen` services after their next reading.
 async fn carry_out(
     client: &Client,
     planned: &[Planned],

@@ -1,4 +1,5 @@
-//! `services`: the servers and JVMs of hosts. [`entries`] names and ignores them, and [`grants`] makes them readable.
+//! `services` shows the servers and JVMs of hosts. [`entries`] adds and ignores servers, and [`grants`] sets up the permissions to read
+//! them.
 
 mod entries;
 pub(super) mod grants;
@@ -109,7 +110,7 @@ async fn list(client: &Client, format: Format, args: &ServicesArgs) -> Done {
     list.print(format, &args.options, read).await.map(drop)
 }
 
-/// The services that are `chosen`, once each of them is `ready`, or when the time is up.
+/// Waits until each `chosen` service is `ready`, or until the time is up, and returns these services.
 async fn wait_for(
     client: &Client,
     chosen: impl Fn(&ServiceStatus) -> bool,
@@ -123,7 +124,7 @@ async fn wait_for(
         if all.iter().all(&ready) || Instant::now() > deadline {
             return Ok(all);
         }
-        // The list of a large fleet is asked for less often.
+        // Poll less often if the request was slow, as it is in a large fleet.
         sleep(POLL_INTERVAL.max(2 * began.elapsed())).await;
     }
 }

@@ -159,7 +159,7 @@ const COLUMNS: &[Column<Event>] = &[
     ("changes", changes),
 ];
 
-/// Such as `/port: 22 -> 2222; /labels: {"a":"b"} -> none`.
+/// Formats the changed fields of an event, such as `/port: 22 -> 2222; /labels: {"a":"b"} -> none`.
 fn changes(event: &Event) -> String {
     let all = event.changes.iter().map(|change| {
         format!(
@@ -212,7 +212,7 @@ pub(crate) async fn events(
     }
 }
 
-/// A peer's refusal names a parameter of the API, so this looks for the option that is wrong. It does so only after a refusal,
+/// Rewords a peer's refusal so that it names the wrong option instead of the API parameter. The options are checked only after a refusal,
 /// because a newer peer may know more types.
 fn naming_option(failure: Failure, filter: &EventFilter) -> Failure {
     if !matches!(&failure, Failure::Refused(problem) if problem.code == "malformed") {

@@ -12,11 +12,11 @@ use serde_json::{Value, json};
 use crate::failure::{Done, Failure};
 use crate::output;
 
-/// The most findings that are printed.
+/// At most this many findings are printed.
 const SHOWN_MAX: usize = 50;
 
-/// Checks an export, or else the trail of the control plane. If there are both, they must agree: that also shows a file whose
-/// hashes were all computed anew.
+/// Verifies an exported file, or else the audit trail of the control plane. If both are given, they must agree. This comparison also
+/// detects a file in which all hashes were recomputed.
 pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done {
     let mut kept = Vec::new();
     if let Some(client) = client {
@@ -44,8 +44,8 @@ pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done
     chain.report()
 }
 
-/// The control plane may have deleted the changed fields since the export. Versions before 0.4.0 send no fact, and each
-/// version writes its own text and severity.
+/// Returns whether an exported event matches the stored one. Some differences are allowed: the control plane may have deleted the changed
+/// fields since the export, versions before 0.4.0 send no fact, and each version writes its own text and severity.
 fn agrees(known: &Event, exported: &Event) -> bool {
     let changes = if known.changes.is_empty() { Vec::new() } else { exported.changes.clone() };
     let lacks_fact = exported.fact.kind.is_empty() || known.fact.kind.is_empty();
@@ -74,7 +74,7 @@ fn is_same(one: &Value, other: &Value) -> bool {
 struct Chain {
     /// The events as the control plane has them, by their numbers.
     known: BTreeMap<u64, Event>,
-    /// How many events were compared with these.
+    /// How many exported events were compared with those in `known`.
     compared: usize,
     first: Option<u64>,
     last: Option<AuditLink>,

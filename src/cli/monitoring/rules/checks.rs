@@ -38,7 +38,7 @@ pub(super) struct CheckResult {
 struct TimedCheck<'a> {
     /// The JSON pointer of the check within its test.
     pointer: String,
-    /// Its `eval_time`, which counts from the start of the test.
+    /// The `eval_time` of the check, which counts from the start of the test.
     after_ms: i64,
     fields: &'a Value,
 }
@@ -236,7 +236,7 @@ fn sample_lines(samples: &[(Labels, f64)]) -> Vec<String> {
     samples.iter().map(|(labels, value)| format!("{labels} {value}")).collect()
 }
 
-/// The error of a check that has found something else than it expects.
+/// Builds the error for a check whose result differs from the expected one.
 fn mismatch(what: &str, check: &Value, expected: Vec<String>, found: Vec<String>) -> anyhow::Error {
     anyhow!(
         "{} at {}\nexpected: {}\nfound:    {}",

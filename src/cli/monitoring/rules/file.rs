@@ -22,10 +22,10 @@ pub(crate) struct Files {
 
 /// An alerting or a recording rule, with what it inherits from its group.
 pub(crate) struct Rule {
-    /// Its file and line.
+    /// The file and the line in which the rule is defined.
     pub(crate) place: String,
     pub(crate) group: String,
-    /// Its place in the order of its group.
+    /// The position of the rule within its group.
     pub(crate) position: usize,
     pub(crate) definition: Definition,
     pub(crate) interval: Option<Span>,
@@ -60,7 +60,7 @@ pub(super) enum ReadError {
     MissingGroupName,
 }
 
-/// Reads the files of Prometheus.
+/// Reads Prometheus rule files.
 pub(crate) fn read(sources: &Sources) -> Files {
     read_only(sources, |_| true)
 }
@@ -81,7 +81,7 @@ fn read_only(sources: &Sources, is_wanted: impl Fn(&Value) -> bool) -> Files {
     files
 }
 
-/// Reads also the recording rules and the triggers with `expr` among documents of rscaler.
+/// Reads Prometheus rule files, and also the rscaler documents that are recording rules or triggers with `expr`.
 pub(super) fn read_with_documents(sources: &Sources) -> Files {
     let mut files = read_only(sources, |document| !is_ours(document));
     let documents = sources.texts();

@@ -14,7 +14,7 @@ use super::file;
 /// An alert that is pending or fires.
 struct Active {
     phase: Phase,
-    /// Its last result, and the time of that.
+    /// The last result of the alert's expression, with its time.
     series: Series,
     at_ms: i64,
 }

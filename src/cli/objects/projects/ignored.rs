@@ -7,12 +7,12 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// The paths below a directory that are no part of its project.
+/// The paths below a directory that git ignores, and that therefore don't belong to its project.
 pub(crate) struct Ignored {
     root: PathBuf,
     paths: BTreeSet<PathBuf>,
     has_git: bool,
-    /// Whether the rules of a checkout further up count, although it tracks no file of the directory.
+    /// Whether the ignore rules of an enclosing checkout apply even if that checkout tracks no file in the directory.
     obeys_checkout_above: bool,
 }
 
@@ -38,7 +38,7 @@ impl Ignored {
         Ok(ignored)
     }
 
-    /// Whether a path is ignored. Ask for a directory before you ask for what is in it.
+    /// Returns whether a path is ignored. Call it for a directory before you call it for the directory's contents.
     pub(crate) fn has(&mut self, path: &Path) -> io::Result<bool> {
         if self.paths.contains(path) || path.ends_with(".git") {
             return Ok(true);

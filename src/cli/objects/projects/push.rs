@@ -131,7 +131,7 @@ fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
     Ok(entries)
 }
 
-/// Sends pieces. On a terminal, one line shows how far that has come; elsewhere there is a line for each quarter.
+/// Uploads pieces and reports the progress. On a terminal, it updates one line. Otherwise it prints a line after each quarter.
 pub(crate) async fn send(client: &Client, project: &str, pieces: Vec<Bytes>) -> Done {
     let all: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
     let mut sending = stream::iter(pieces)
@@ -152,7 +152,7 @@ pub(crate) async fn send(client: &Client, project: &str, pieces: Vec<Bytes>) -> 
     Ok(())
 }
 
-/// Returns the size of the piece.
+/// Uploads one piece, and returns its size.
 async fn send_piece(client: &Client, project: &str, piece: Bytes) -> Result<u64, rscaler_client::Error> {
     let bytes = piece.len() as u64;
     client.add_project_piece(project, piece).await.map(|()| bytes)

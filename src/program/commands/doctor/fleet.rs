@@ -1,4 +1,4 @@
-//! The work of the control plane: whether its messages arrive, its counters are read, and its peers can do what is configured.
+//! Checks the work of the control plane: whether its messages arrive, its counters are read, and its peers can do what is configured.
 
 use std::collections::BTreeMap;
 

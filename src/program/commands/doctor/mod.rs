@@ -84,7 +84,7 @@ pub(crate) async fn run(at: &Where, format: Format, args: DoctorArgs) -> Done {
         Format::Table => output::print_line(&text(&report.findings)),
         _ => output::object(format, &report),
     };
-    // The status counts even if nobody reads the text, as in `rscaler doctor | head`.
+    // Return the exit status even if the text could not be printed, as in `rscaler doctor | head`.
     match status {
         _ if !has_answered => Err(Failure::Status(3)),
         Status::Failed => Err(Failure::Status(1)),
@@ -93,7 +93,7 @@ pub(crate) async fn run(at: &Where, format: Format, args: DoctorArgs) -> Done {
     }
 }
 
-/// Why the list of peers could not be read.
+/// Returns the finding that says why the list of peers could not be read.
 fn unreachable(failure: &Failure) -> Finding {
     let general_advice = match failure {
         Failure::Usage(_) => {
@@ -104,7 +104,7 @@ fn unreachable(failure: &Failure) -> Finding {
     Finding::failed("peers", failure.reason().unwrap_or_default(), failure.advice().unwrap_or(general_advice))
 }
 
-/// A check that could not be made, because its request failed.
+/// Returns the finding for a check that could not be made, because its request failed.
 fn unanswered(check: &str, error: &rscaler_client::Error) -> Finding {
     match error.status() {
         Some(403) => {
@@ -116,7 +116,7 @@ fn unanswered(check: &str, error: &rscaler_client::Error) -> Finding {
     }
 }
 
-/// A line for each finding, and one for its advice. Peers with the same finding share it.
+/// Formats a line for each finding, and one for its advice. If several peers have the same finding, it is printed once.
 fn text(findings: &[Finding]) -> String {
     let mut groups: Vec<(Finding, Vec<&str>)> = Vec::new();
     for finding in findings {

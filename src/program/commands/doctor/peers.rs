@@ -1,4 +1,4 @@
-//! The peers: whether they work together, how clients reach each of them, and what each finds on its own machine.
+//! Checks whether the peers work together, how clients reach each of them, and what each finds on its own machine.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,7 +27,7 @@ const SET_CLOCK: &str = "synchronise its clock: `sudo timedatectl set-ntp true`"
 /// What the control plane can do now.
 #[derive(Clone, Copy)]
 pub(super) struct Abilities {
-    /// Without a leader, nothing is read or run, and what is known about work is old.
+    /// Whether there is a leader. Without one, nothing is read or run, and the information about work is out of date.
     pub has_leader: bool,
     /// Whether a live peer has Java.
     pub java: bool,
@@ -53,7 +53,7 @@ enum Readiness {
 pub(super) async fn check(at: &Where, client: &Client, mut all: Vec<Peer>) -> (Vec<Finding>, Abilities) {
     let mut of_apis = check_apis(at, &all).await;
     // List the peers again, and repeat the check if their liveness has changed. A peer that has just frozen still counts as alive for a
-    // moment, which is over once the request to its API has timed out.
+    // moment, but no longer by the time that the request to its API has timed out.
     if let Some(now) = client.peers().await.ok().filter(|now| liveness(now) != liveness(&all)) {
         of_apis = check_apis(at, &now).await;
         all = now;
@@ -254,7 +254,7 @@ fn check_certificate(certificate: &Certificate) -> Finding {
     }
 }
 
-/// The certificate that an API shows, trusted or not. Nothing secret is sent.
+/// Fetches the certificate that an API presents, whether it is trusted or not. Nothing secret is sent.
 async fn served_certificate(api: &str) -> Option<Certificate> {
     let http = reqwest::Client::builder().tls_backend_preconfigured(Trust::Insecure.client_config().ok()?);
     let http = http.tls_info(true).no_proxy().redirect(reqwest::redirect::Policy::none());
@@ -292,7 +292,8 @@ fn describe_clock_offset(ahead: SignedDuration, other_clock: &str) -> String {
     format!("its clock is {} {side} {other_clock}", age(ahead.as_secs().abs()))
 }
 
-/// `builds` has the names of the live peers by version. If it is not `complete`, some versions lack their commit.
+/// Checks the versions of the peers. `builds` has the names of the live peers by version. If `is_complete` is false, some versions lack
+/// their commit.
 fn check_versions(all: &[Peer], builds: &BTreeMap<&str, Vec<&str>>, is_complete: bool) -> Vec<Finding> {
     const CHECK: &str = "versions";
     let upgrade = "install the same package everywhere, one peer after the other";

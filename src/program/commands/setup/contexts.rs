@@ -10,12 +10,12 @@ use rscaler_cli::context::Context;
 
 pub(super) const NAME: &str = "this-machine";
 
-/// Saves a context and makes it the current one. If `replace` is false, one of that name keeps its login. Problems are
-/// only reported, because the peer runs all the same.
+/// Saves a context and makes it the current one. If `replace` is false, an existing context of that name keeps its login. Errors are only
+/// printed, because the peer runs anyway.
 pub(super) async fn save(context: &Context, replace: bool) {
     let own = rustix::process::geteuid().as_raw().to_string();
     let users = match std::env::var("SUDO_UID") {
-        // sudo may have kept `HOME`, so it is looked up for both users.
+        // Look up the home directory of both users, because sudo may have kept the caller's `HOME`.
         Ok(caller) if caller != own => vec![Some(own), Some(caller)],
         _ => vec![None],
     };

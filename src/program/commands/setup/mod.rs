@@ -44,9 +44,9 @@ use rscaler_cli::output::Format;
 pub(crate) const SETTINGS_FILE: &str = "/etc/rscaler/rscaler.yaml";
 /// A copy of the authority's certificate that every user can read.
 const AUTHORITY_FILE: &str = "/etc/rscaler/ca.crt";
-/// Exists once this machine has had a peer, and outlasts the loss of its data.
+/// This file exists if this machine has ever had a peer. It remains even if the peer's data is lost.
 pub(crate) const MARK_FILE: &str = "/etc/rscaler/initialized";
-/// What to do if the mark is there and the data is not.
+/// The advice that is printed if the marker file exists but the data is missing.
 pub(crate) const DATA_LOST: &str = "if its disk is only not mounted, mount it. Otherwise run `rscaler peers remove` and \
     `rscaler peers token` at another peer, and `sudo rscaler join` here. To begin an empty control plane instead: \
     `sudo rscaler init --new`";
@@ -200,13 +200,13 @@ impl Installation {
         Ok(parse(&text)?.data_dir)
     }
 
-    /// Writes a file that every user can read. One that exists keeps its owner and its mode.
+    /// Writes a file that every user can read. An existing file keeps its owner and its mode.
     fn write(&self, file: &str, text: &str) -> anyhow::Result<()> {
         let path = self.path(file);
         write_readable(&path, text).with_context(|| format!("cannot write {}", path.display()))
     }
 
-    /// Runs the peer with the settings in `text`. `first_start` is empty if it has data.
+    /// Runs the peer with the settings in `text`. `first_start` is empty if the peer already has data.
     async fn set_up(
         &self,
         at: &Where,
@@ -293,7 +293,7 @@ impl Installation {
         Ok(Welcome { url, ca: place.ca, password, recovery_key, has_token: admin.is_some() })
     }
 
-    /// How this machine reaches its peer. Fails while the peer has not written its certificates yet.
+    /// Returns the context with which this machine reaches its own peer. Fails as long as the peer has not written its certificates.
     fn local_context(&self, config: &Config) -> Result<Context, Failure> {
         let ca = match &config.api_tls {
             Some(files) => Some(files.cert.clone()),
@@ -373,7 +373,7 @@ async fn wait_for<T>(what: &str, attempt: impl AsyncFn() -> Result<T, Failure>) 
     }
 }
 
-/// Reads a file of the data directory. Its owner must not be able to make root read another file by a link.
+/// Reads a file of the data directory without following a link, so that the directory's owner can't make root read another file.
 pub(super) fn read_of_peer(data_dir: &Path, name: &str) -> anyhow::Result<String> {
     let path = data_dir.join(name);
     let mut text = String::new();
@@ -383,7 +383,7 @@ pub(super) fn read_of_peer(data_dir: &Path, name: &str) -> anyhow::Result<String
     Ok(text)
 }
 
-/// The first token, and a client with it. Only the first peer has it, and it may have been deleted.
+/// Returns the first admin token, and a client that uses it. Only the first peer has this token, and it may have been deleted.
 async fn as_admin(place: &Context, config: &Config) -> Result<Option<(String, Client)>, Failure> {
     let Ok(token) = read_of_peer(&config.data_dir, crate::server::admin_token::FILE) else { return Ok(None) };
     let token = token.trim().to_string();

@@ -8,7 +8,7 @@ use tokio::process::Command;
 use tokio::time::timeout;
 
 pub(super) const UNIT: &str = "rscaler.service";
-/// How long a program may take. A start does not wait for the peer.
+/// How long one of these programs may take. Starting the unit does not wait for the peer to be ready.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs a program, and returns what it has printed.

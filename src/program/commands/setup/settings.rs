@@ -1,4 +1,5 @@
-//! Decides the name and the addresses of an installed peer, and adds them to its settings. What the file says stays as it is.
+//! Decides the name and the addresses of an installed peer, and adds them to its settings file. Settings that are already in the file are
+//! not changed.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs, UdpSocket};
@@ -66,7 +67,7 @@ fn addresses(address: &str) -> Result<Settings, Failure> {
             "--address takes an IP address or a host name, without a port: `{address}`: {error}"
         ))
     })?;
-    // On its own machine, a name often leads to loopback. So the peer listens everywhere.
+    // On the machine itself, its host name often resolves to a loopback address. So the peer listens on all addresses.
     let everywhere = if found.iter().any(SocketAddr::is_ipv4) {
         Ipv4Addr::UNSPECIFIED.into()
     } else {

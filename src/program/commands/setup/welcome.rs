@@ -11,7 +11,7 @@ use rscaler_cli::output::Format;
 pub(super) struct Welcome {
     /// The address for clients.
     pub url: String,
-    /// The file that they need to trust it.
+    /// The certificate file that clients need in order to trust the address.
     pub ca: Option<String>,
     /// The password of the first user, if that user was created just now.
     pub password: Option<String>,

@@ -24,9 +24,9 @@ const KEY_FILE: &str = "api.key";
 
 /// The host names and IP addresses of a peer.
 pub(super) struct Names {
-    /// The one in the URL for clients.
+    /// The host name or address that is used in the URL for clients.
     pub host: String,
-    /// All of them, including `host`.
+    /// All names and addresses, including `host`.
     pub all: Vec<String>,
 }
 
@@ -38,19 +38,19 @@ fn read_pem(path: &Path) -> anyhow::Result<String> {
     std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
 }
 
-/// The certificate to show while the peer starts. Writes nothing, because the directory is not locked yet.
+/// Returns the certificate to serve while the peer starts. It writes nothing, because the directory is not locked yet.
 pub(super) fn provisional(dir: &Path, names: &Names) -> anyhow::Result<Certificate> {
     let stored = stored(dir).unwrap_or_default();
     let keyring = std::fs::read(dir.join("keyring")).ok().and_then(|bytes| Keyring::decode(&bytes).ok());
     match (keyring, stored) {
         (Some(keyring), stored) => shown(&Authority::of(&keyring)?, names, stored.as_ref()),
         (None, Some((certificate, _))) => Ok(certificate),
-        // A new peer has no keyring yet. It only answers that it is not ready.
+        // A new peer has no keyring yet, so it uses a self-signed certificate. Until it has started, it only answers that it is not ready.
         (None, None) => Ok(Certificate::self_signed(&names.all)?),
     }
 }
 
-/// The certificate to show from now on. Brings the files up to date.
+/// Returns the certificate to serve from now on, and updates the files.
 pub(super) fn install(dir: &Path, names: &Names, keyring: &Keyring) -> anyhow::Result<Certificate> {
     let file = dir.join(CERTIFICATE_FILE);
     let trusted = dir.join(AUTHORITY_FILE);

@@ -1,4 +1,4 @@
-//! The certificate that the API shows, which can be replaced while it runs.
+//! The certificate that the API presents to clients. It can be replaced while the API runs.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ impl ShownCertificate {
         ShownCertificate { data_dir, names, resolver }
     }
 
-    /// Shows new connections the certificate in `files`, or without them the one in the data directory.
+    /// Reloads the certificate for new connections from `files`, or from the data directory if `files` is not given.
     pub(in crate::server) fn read_again(
         &self,
         files: Option<&TlsFiles>,

@@ -15,7 +15,7 @@ use crate::values;
 const DEFAULT_CLUSTER: &str = "imported";
 /// The name of the secret that holds the key of all hosts whose key is unknown.
 const DEFAULT_KEY: &str = "ssh-key";
-/// This is the limit of the control plane.
+/// The control plane accepts descriptions of at most this many bytes.
 const DESCRIPTION_BYTES_MAX: usize = 4096;
 
 /// The options of all imports of hosts.
@@ -41,7 +41,7 @@ pub(super) struct Options {
     pub(super) part: Option<u32>,
 }
 
-/// The documents of all hosts, each after those that it refers to.
+/// Returns the documents for all hosts. Each document comes after those that it refers to.
 pub(super) fn convert(hosts: &[Host], options: &Options, local_user: Option<&str>, notes: Notes) -> Import {
     let mut converter = Converter {
         options,
@@ -51,7 +51,7 @@ pub(super) fn convert(hosts: &[Host], options: &Options, local_user: Option<&str
         notes,
         known: Known::default(),
     };
-    // Listed hosts choose their names before jump hosts that are not listed.
+    // The listed hosts get their names first, before any jump hosts that are not listed.
     for host in hosts {
         converter.known.names.insert(host, converter.import.reserve(Kind::Node, &host.name));
         converter.known.routes.entry(host.route()).or_insert(host);
@@ -115,7 +115,7 @@ impl<'a> Converter<'a> {
     }
 
     fn add_node(&mut self, host: &'a Host) -> Result<Name, HostError> {
-        // Checked first, so that a host that is left out leaves no cluster, profile or secret behind.
+        // Check the host first, so that no cluster, profile or secret is created for a host that is left out.
         check::<Node>(&json!({"cluster": DEFAULT_CLUSTER, "hostname": host.hostname}))?;
         let (profile, jump) = match (&self.options.ssh_profile, &host.login.profile) {
             (Some(profile), _) => (Some(self.given_profile(host, profile.clone())), None),
@@ -241,7 +241,7 @@ impl<'a> Converter<'a> {
         policy
     }
 
-    /// The reference to a secret. For a new one, it adds the command that stores it.
+    /// Returns the reference to a secret. If the secret is new, it also adds the command that stores it.
     fn secret(&mut self, secret: &Secret, wanted: &str) -> Value {
         let name = self.known.secrets.entry(secret.without_origin()).or_insert_with(|| {
             let file_name = match secret {
@@ -286,7 +286,7 @@ impl<'a> Converter<'a> {
     }
 }
 
-/// The certificate that OpenSSH finds by the name of its key.
+/// Returns the certificate that OpenSSH would find next to the key, based on the key's file name.
 fn certificate_beside(key: &Secret) -> Option<Secret> {
     let Secret::File(key) = key else { return None };
     Some(format!("{key}-cert.pub")).filter(|path| local::path(path).is_file()).map(Secret::File)

@@ -15,7 +15,7 @@ use crate::failure::{Done, Failure};
 use crate::output;
 use crate::output::Format;
 
-/// The most objects that the control plane changes at once.
+/// The control plane changes at most this many objects in one request, so larger imports are split into parts.
 const PART_DOCUMENTS: usize = 10_000;
 const TITLES: Titles =
     Titles { commands: "Before you apply the documents, store their secrets:", differences: "Check this:" };
@@ -94,7 +94,7 @@ fn import(
     import.print(format, &TITLES)
 }
 
-/// Keeps the documents of one part. Without a part it keeps all, and says if they are too many for one `apply`.
+/// Keeps only the documents of the given part. If no part is given, it keeps all, and warns if they are too many for one `apply`.
 fn keep_part(import: &mut Import, part: Option<u32>) -> Done {
     let parts = import.documents.len().div_ceil(PART_DOCUMENTS);
     match part {

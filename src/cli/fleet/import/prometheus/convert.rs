@@ -18,7 +18,7 @@ const KEY_BYTES_MAX: usize = 63;
 const VALUE_BYTES_MAX: usize = 255;
 const NAMES_SHOWN: usize = 10;
 
-/// What works differently in a rule.
+/// Notes for the user on how a rule behaves differently in rscaler.
 type Notes = BTreeSet<String>;
 
 /// Why a rule gets no document.

@@ -24,7 +24,7 @@ pub(super) struct Names<'a> {
     /// The cluster of the rules, if they have only one. Its name is appended to their names.
     cluster: Option<&'a Name>,
     given: BTreeSet<(Kind, String)>,
-    /// The last number that was appended to each name. Thousands of rules may want the same one.
+    /// The last number that was appended to each name. It is remembered because thousands of rules may want the same name.
     numbers: BTreeMap<(Kind, String), usize>,
 }
 
@@ -99,7 +99,7 @@ fn is_of_earlier_import(object: &Value, clusters: &[Name]) -> bool {
     }
 }
 
-/// An empty list stands for all clusters.
+/// Returns whether the cluster is one of `clusters`. An empty list stands for all clusters.
 fn is_among(cluster: &Value, clusters: &[Name]) -> bool {
     clusters.is_empty() || clusters.iter().any(|name| cluster == name.as_str())
 }
@@ -121,8 +121,8 @@ fn shortened(name: String) -> String {
     format!("{}-{}", &name[..Name::BYTES_MAX - 9], &sha256_hex(name.as_bytes())[..8])
 }
 
-/// The words of a rule's name and its severity, in lower case. Rules often share a name and differ in severity. It is always
-/// part of the name, so that adding a rule renames no other.
+/// Returns the words of a rule's name and its severity, in lower case. Rules often share a name and differ only in severity. The severity
+/// is always included, so that adding a rule does not rename another one.
 fn words(rule: &Rule) -> Vec<String> {
     let severity = rule
         .definition

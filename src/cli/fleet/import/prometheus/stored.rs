@@ -12,10 +12,10 @@ use crate::monitoring::rules::file::Rule;
 /// How many metrics one query asks for.
 const METRICS_PER_QUERY: usize = 40;
 
-/// The jobs of each metric that has series. A metric that could not be asked for is absent.
+/// The jobs of each metric that has series. A metric is absent if it could not be queried.
 type Jobs = BTreeMap<String, BTreeSet<String>>;
 
-/// Lines for the report.
+/// Returns lines for the report about the rules whose metrics, jobs or labels the control plane does not have.
 pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
     let recorded: BTreeSet<&str> = rules
         .iter()
@@ -75,7 +75,7 @@ async fn jobs_of(client: &Client, metrics: &[String]) -> Jobs {
     jobs
 }
 
-/// The metrics and jobs of the series of these metrics that fit `more` matchers.
+/// Returns the metric and the job of the stored series that belong to these metrics and also match the matchers in `more`.
 async fn stored(client: &Client, metrics: &[String], more: &str) -> Option<Vec<(String, String)>> {
     let query = format!("count by ({NAME}, job) ({{{NAME}=~'{}'{more}}})", metrics.join("|"));
     let PromqlResult::Vector(found) = client.promql(&query, None).await.ok()?.data else { return None };
@@ -109,7 +109,7 @@ fn report(rules: &[Rule], jobs: &Jobs) -> Vec<String> {
                 matcher.filter(|matcher| !known.iter().any(|job| matcher.matches(job)))
             {
                 let counts = others.entry(matcher.value().to_string()).or_default();
-                // Every job has `up`, so it says nothing about which one is meant.
+                // Every job has the metric `up`, so that metric does not show which job a rule means.
                 known
                     .iter()
                     .filter(|job| metric != "up" && !job.is_empty())

@@ -19,7 +19,7 @@ const LAUNCH_TIMEOUT_MIN: Span = Span::secs(15 * 60);
 /// The shortest timeout for a Puppet action, which may have to install Puppet first.
 const PUPPET_TIMEOUT_MIN: Span = Span::secs(5 * 60);
 
-/// Why an action gets no document. A `path` is the one on PyScaler's host.
+/// The reason why an action is not imported. Each `path` is a path on PyScaler's host.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ActionError {
     #[error("the dump does not say what it does: include the whole app `actions`")]
@@ -42,7 +42,7 @@ pub(super) enum ActionError {
     FileLeftOut { path: String },
 }
 
-/// What an email needs that is not in PyScaler's database.
+/// The email settings that PyScaler's database does not contain.
 pub(super) struct Mail<'a> {
     pub(super) host: Option<&'a str>,
     pub(super) from: &'a str,

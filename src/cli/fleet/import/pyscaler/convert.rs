@@ -10,7 +10,7 @@ use super::fixture::{Fixture, Number, Table};
 use super::triggers;
 use crate::fleet::import::documents::Import;
 
-/// The names of the new objects, by the ids of their records. What was left out is missing.
+/// Maps the id of each PyScaler record to the name of its new object. Records that were left out have no entry.
 pub(super) type Names = BTreeMap<Number, Name>;
 
 /// The names of all profiles.
@@ -63,7 +63,7 @@ fn ssh_profiles(fixture: &Fixture, import: &mut Import) -> Names {
     })
 }
 
-/// The name of the secret for a private key. PyScaler has only its path, so the user has to store it.
+/// Returns the name of the secret for a private key. PyScaler knows only the key's path, so the user has to store the key.
 fn private_key(path: &str, import: &mut Import) -> Name {
     let secret = import.name(Kind::Secret, path.rsplit('/').next().unwrap_or(path));
     let quoted = shlex::try_quote(path).unwrap_or_default();
@@ -159,7 +159,7 @@ fn counters(fixture: &Fixture, clusters: &Names, import: &mut Import) -> Names {
         if let Some(ssh) = fixture.ssh_counters.get(&id) {
             fields["type"] = json!("ssh");
             fields["script"] = json!(ssh.script);
-            // PyScaler waits for a script as long as it takes.
+            // PyScaler has no timeout for scripts, so one is chosen here.
             fields["timeout"] = json!("30s");
         } else if let Some(jmx) = fixture.jmx_counters.get(&id) {
             fields["type"] = json!("jmx");
@@ -181,7 +181,7 @@ fn counters(fixture: &Fixture, clusters: &Names, import: &mut Import) -> Names {
     })
 }
 
-/// Says what else is in the fixture.
+/// Reports the other records of the fixture as left out.
 fn leave_out_others(fixture: &Fixture, import: &mut Import) {
     if let Some(users) = fixture.others.get("auth.user") {
         import.left_out.push(format!("users ({users}): create them with `rscaler user create NAME`"));

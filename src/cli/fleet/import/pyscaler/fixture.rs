@@ -66,7 +66,7 @@ pub(super) enum RecordError {
     NotAWholeNumber(Value),
 }
 
-/// A whole number. In fixtures that people wrote it may be text, as in the one that comes with PyScaler.
+/// A whole number. Hand-written fixtures, such as the one that comes with PyScaler, may give it as a string.
 #[derive(Deserialize, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[serde(try_from = "Value")]
 pub(super) struct Number(pub(super) i64);
@@ -164,7 +164,7 @@ pub(super) struct Trigger {
     pub(super) cluster: Number,
     #[serde(default)]
     pub(super) counters: Vec<Number>,
-    /// It fires when a value was beyond its threshold in more readings than this.
+    /// The trigger fires when a value was beyond its threshold in more than this many readings.
     pub(super) timing: Option<Number>,
     pub(super) enabled: bool,
 }
@@ -201,7 +201,7 @@ pub(super) struct LocalScript {
 /// A Fabric script.
 #[derive(Deserialize)]
 pub(super) struct DistributedScript {
-    /// Its path on PyScaler's host.
+    /// The path of the script on PyScaler's host.
     pub(super) fabfile: String,
     /// The arguments for `fab`.
     #[serde(default, rename = "commandLine")]
@@ -211,13 +211,13 @@ pub(super) struct DistributedScript {
 /// A Puppet manifest.
 #[derive(Deserialize)]
 pub(super) struct OsConfiguration {
-    /// Its path on PyScaler's host.
+    /// The path of the manifest on PyScaler's host.
     pub(super) puppetfile: String,
 }
 
 #[derive(Deserialize)]
 pub(super) struct Email {
-    /// One or several, with commas between them.
+    /// One or several email addresses, separated by commas.
     pub(super) address: String,
     #[serde(default)]
     pub(super) title: String,

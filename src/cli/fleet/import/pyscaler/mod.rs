@@ -70,7 +70,7 @@ fn read_file(dir: Option<&Path>, path: &str) -> Result<Vec<u8>, ActionError> {
         return Err(ActionError::FileNotFound { directory: dir.to_path_buf(), path: path.to_string() });
     };
     let mut content = Vec::new();
-    // One byte more than is allowed, so that a larger file is refused and not cut.
+    // Read one byte more than is allowed, so that a larger file is refused and not truncated.
     let limit = File::BYTES_MAX as u64 + 1;
     let read = std::fs::File::open(&place).and_then(|file| file.take(limit).read_to_end(&mut content));
     read.map_err(|error| ActionError::UnreadableFile { file: place, error })?;

@@ -38,7 +38,7 @@ pub(super) fn convert(
             return None;
         }
         if is_manual {
-            // A trigger needs a condition. Nothing sends values to this counter.
+            // Every trigger needs a condition, so this one gets a placeholder counter that never receives values.
             let counter = by_hand.get_or_insert_with(|| {
                 let fields = json!({"type": "push", "clusters": clusters.values().collect::<Vec<_>>()});
                 import.add::<rscaler_types::Counter>("by-hand", fields)
@@ -48,7 +48,7 @@ pub(super) fn convert(
         // A trigger with steps is imported as disabled, because users don't expect an import to restart servers.
         let acts = !steps.is_empty();
         if !acts {
-            // A trigger needs a step. This one does nothing, so that it fires and people can see that.
+            // Every trigger needs a step. This step does nothing, but it lets the trigger fire, so that people can see the firing.
             let pause = pause.get_or_insert_with(|| {
                 import.add::<rscaler_types::Action>("record", json!({"type": "pause"}))
             });
