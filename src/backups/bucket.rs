@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep};
 use crate::Pieces;
 use crate::store::Destination;
 
-/// The size of the first parts. It doubles after each [`PARTS_OF_A_SIZE`], because S3 takes 10,000 parts.
+/// The size of the first parts of an upload. It doubles after every [`PARTS_OF_A_SIZE`] parts, because S3 accepts at most 10,000 parts.
 const PART_BYTES: usize = 8 << 20;
 const PARTS_OF_A_SIZE: usize = 2_000;
 const PARTS_MAX: usize = 10_000;
@@ -28,13 +28,13 @@ const SIGNED_FOR: Duration = Duration::from_secs(900);
 /// For how long keys are cached. This is safe, because the keys of an instance's role are valid for at least five minutes.
 const KEYS_KEPT_FOR: Duration = Duration::from_secs(120);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a part may take, or the service may be silent.
+/// The timeout for uploading one part, and for a service that sends nothing.
 const READ_TIMEOUT: Duration = Duration::from_secs(300);
 const TRIES: u32 = 4;
 const HEADERS_MAX: usize = 1_000;
-/// The largest answer, other than a backup.
+/// An answer of the service may have at most this many bytes, unless it is a backup.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
-/// Each page has up to 1,000 names.
+/// A listing reads at most this many pages. Each page has up to 1,000 names.
 const PAGES_MAX: usize = 100;
 
 const NOT_S3: &str = "the answer does not come from S3: check `endpoint_url`, which must not name the bucket";
@@ -168,7 +168,7 @@ impl Bucket {
         while let Some(piece) = pieces.try_next().await.context("the peer can't read its data")? {
             part.extend_from_slice(&piece);
             let part_bytes = PART_BYTES << (tags.len() / PARTS_OF_A_SIZE);
-            // Some services want parts of equal size.
+            // The data is cut into parts of exactly `part_bytes`, because some services require parts of equal size.
             while part.len() > part_bytes {
                 tags.push(
                     self.upload_part(key, id, tags.len() + 1, part.split_to(part_bytes).freeze()).await?,
@@ -245,7 +245,7 @@ impl Bucket {
             bail!("it has more than {PARTS_MAX} parts");
         }
         let number = u16::try_from(number)?;
-        // A bucket with Object Lock takes no part without this.
+        // The MD5 checksum is sent, because a bucket with Object Lock refuses a part without it.
         let md5 = base64::engine::general_purpose::STANDARD.encode(md5::compute(&part).0);
         let response =
             self.send(&|keys| self.part_request(keys, key, id, number, &md5).body(part.clone())).await?;
@@ -314,7 +314,7 @@ fn locate(bucket: &BackupBucket) -> anyhow::Result<rusty_s3::Bucket> {
         Some(url) => (format!("{}/", url.trim_end_matches('/')), UrlStyle::Path),
         None => {
             let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
-            // AWS's certificate does not cover a name with dots.
+            // A bucket name with dots goes into the URL's path, because AWS's certificate would not cover it as part of the host name.
             let style = if name.contains('.') { UrlStyle::Path } else { UrlStyle::VirtualHost };
             (format!("https://s3.{region}.{domain}/"), style)
         }
@@ -336,7 +336,7 @@ async fn text(mut response: Response) -> anyhow::Result<String> {
 
 /// The texts of the elements with this local name. Services differ in their namespaces, and in the names of their roots.
 fn elements(answer: &str, name: &str) -> Vec<String> {
-    // A service that keeps a connection alive sends spaces first.
+    // Leading spaces are trimmed, because a service may send them to keep the connection alive.
     let Ok(document) = roxmltree::Document::parse(answer.trim_start()) else { return Vec::new() };
     let found = document.descendants().filter(|node| node.tag_name().name() == name);
     found.map(|node| node.text().unwrap_or_default().to_string()).collect()

@@ -20,7 +20,7 @@ use crate::Pieces;
 use crate::names::Names;
 use crate::store::Destination;
 
-/// A tenth of the disk stays free for the samples that come before the next backup, but no more than this.
+/// A backup leaves a tenth of the disk free for the samples that arrive before the next backup, but at most this many bytes.
 const SPARE_BYTES_MAX: u64 = 10 << 30;
 /// The spare space is also at most this many times the size of the backup, because refusing a small backup would save nothing.
 const SPARE_BACKUPS_MAX: u64 = 100;
@@ -158,7 +158,7 @@ impl Destination for Directory {
 
     async fn read(&self, name: &str) -> anyhow::Result<Pieces> {
         let file = fs::File::open(self.path.join(name)).await?;
-        // The bytes should come from the disk, and not from the cache.
+        // The file is dropped from the page cache, so that its bytes are read from the disk.
         let _ = rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed);
         Ok(ReaderStream::with_capacity(file, READ_BYTES).boxed())
     }

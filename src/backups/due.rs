@@ -1,4 +1,4 @@
-//! When a plan needs a backup. Times that were missed get one backup together.
+//! Decides when a plan needs a backup. If several scheduled times were missed, one backup is made for all of them.
 
 use std::time::Duration;
 

@@ -43,7 +43,7 @@ const TIMEOUT: Duration = Duration::from_secs(12 * 3600);
 
 /// The bytes of a backup.
 pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
-/// Begins a backup of all that was acknowledged, or says why that is impossible.
+/// A function that begins a backup of all acknowledged writes, or returns why that is impossible.
 pub type Source = Box<dyn Fn() -> BoxFuture<'static, Result<Pieces, String>> + Send + Sync>;
 
 /// Makes the backups that are due while this peer leads.
@@ -131,7 +131,7 @@ impl Maker {
             is_ours.then(|| (maker, progress.last.map(|last| last.at)))
         })?;
         self.submit(maker, BackupChange::Begin { plan: name.clone(), maker, after }).await.ok()?;
-        // The entry must be applied here, too, or the backup would seem lost.
+        // Wait until this peer has applied the entry too. Otherwise the backup would seem lost.
         self.handle.linearize().await.ok()?;
         Some(maker)
     }
@@ -153,7 +153,7 @@ impl Maker {
         }
     }
 
-    /// The plan, and when its backup began, as long as that belongs to `maker`.
+    /// Returns the plan and the start time of its running backup, if that backup still belongs to `maker`.
     fn held(&self, name: &Name, maker: Executor) -> Option<(BackupPlan, Timestamp)> {
         self.handle.read(|state| {
             let (_, began) = state.backup_progress(name).begun.filter(|(begun_by, _)| *begun_by == maker)?;

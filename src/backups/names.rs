@@ -8,7 +8,7 @@ use rscaler_model::{Name, Timestamp};
 const TIME: &str = "%Y%m%dT%H%M%SZ";
 const ID_CHARS: usize = 8;
 
-/// The names of one plan in one control plane.
+/// Builds and recognizes the file names of the backups of one plan in one control plane.
 #[derive(Clone)]
 pub(crate) struct Names {
     start: String,
@@ -21,7 +21,7 @@ impl Names {
         Names { start: format!("{plan}-"), end: format!("-{id}.backup") }
     }
 
-    /// What all of them begin with.
+    /// Returns the prefix that all backup names of this plan share.
     pub(crate) fn start(&self) -> &str {
         &self.start
     }
@@ -43,7 +43,7 @@ impl Names {
         (self.at(made) == name).then_some(made)
     }
 
-    /// Those of `all` that belong to the plan, oldest first.
+    /// Returns the names in `all` that belong to the plan, oldest first.
     pub(crate) fn among(&self, mut all: Vec<String>) -> Vec<String> {
         all.retain(|name| self.has(name));
         all.sort();

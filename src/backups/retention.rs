@@ -10,13 +10,13 @@ use rscaler_model::{BackupPlan, Times, Timestamp};
 use rscaler_state::{BackupProgress, EarlierPlan};
 use rscaler_types::cron::Calendar;
 
-/// See [`BackupRetention::expiries`].
+/// The expiry times of backups. See [`BackupRetention::expiries`].
 type Expiries = BTreeMap<Timestamp, Timestamp>;
 
 const NEVER: Timestamp = Timestamp(i64::MAX);
 const DAY_MS: i64 = 86_400_000;
 
-/// The retention of a plan, with the backup that has just begun.
+/// Returns the retention data of a plan after adding the backup that has just begun.
 pub(crate) fn with_backup(plan: &BackupPlan, progress: &BackupProgress, began: Timestamp) -> BackupRetention {
     let BackupRetention { mut expiries, mut unverified } = progress.retention.clone();
     if expiries.is_empty() {
@@ -42,7 +42,7 @@ pub(crate) fn obsolete(
     began: Timestamp,
 ) -> Vec<Timestamp> {
     let mut obsolete = Vec::new();
-    // The new one counts even if the destination does not list it yet.
+    // The new backup counts as a good one, even if the destination does not list it yet.
     let mut newer_good = 1;
     for &made in existing.iter().rev().filter(|made| **made < as_named(began)) {
         if newer_good >= keep && expiry_of(&retention.expiries, made) <= began {

@@ -37,9 +37,9 @@ pub(crate) trait Destination: Send + Sync {
 /// Which backups stay.
 #[derive(Clone, Copy)]
 pub(crate) struct Keep<'a> {
-    /// So many of the newest good ones.
+    /// This many of the newest good backups are kept.
     pub(crate) newest: u32,
-    /// Also those that have not expired.
+    /// Backups that have not expired are kept too.
     pub(crate) retention: &'a BackupRetention,
 }
 

@@ -15,7 +15,7 @@ use crate::survey::{MachineStatus, Survey, Watched};
 /// The tag of instances that a control plane has launched.
 pub const LAUNCHED: &str = "rscaler:control-plane";
 
-/// A cloud, as one profile describes it. The defaults are for one that has neither zones nor load balancers.
+/// The operations of one cloud, as configured by one profile. The default methods suit a cloud that has neither zones nor load balancers.
 #[async_trait]
 pub trait Provider: Send + Sync {
     /// The availability zones of the profile's subnets, keyed by subnet. Subnets whose zone is unknown are left out.
@@ -45,7 +45,7 @@ pub trait Provider: Send + Sync {
         false
     }
 
-    /// Where the profile, as it is now, wants a machine to be registered, and its registrations in its cluster's target groups.
+    /// Returns where a machine must be registered: in the load balancers of the current profile, and in its cluster's target groups.
     async fn registrations(
         &self,
         _instance: &str,
@@ -107,15 +107,15 @@ pub trait Provider: Send + Sync {
 /// An order of one machine.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Order {
-    /// The node that it is for.
+    /// The name of the node that the machine will become.
     pub node: Name,
     /// The cluster of the node.
     pub cluster: Name,
     /// Identifies the order; at most 64 ASCII characters.
     pub token: String,
-    /// The type, the subnet and the market. It is stored with the token, and never changes for it.
+    /// The instance type, the subnet and the market. This choice is stored with the token, and never changes for that token.
     pub choice: MachineChoice,
-    /// Whether it may have been sent before.
+    /// Whether this order may have been sent before.
     pub is_repeated: bool,
 }
 
@@ -124,7 +124,7 @@ pub struct Order {
 pub enum LaunchResult {
     /// The provider makes the machine, or has made it before.
     Made(Launched),
-    /// It has no capacity for the order's choice, and made nothing.
+    /// The provider has no capacity for the order's choice, and has made no machine.
     NoCapacity {
         /// What was asked for, and the provider's answer.
         reason: String,
@@ -145,22 +145,22 @@ pub struct Launched {
 pub enum InstanceState {
     /// It is being made, or the provider does not know it yet.
     Starting,
-    /// It runs.
+    /// The machine is running.
     Running {
         /// The host name or address at which peers reach it.
         hostname: String,
         /// The SSH port, if it is not that of the SSH profile.
         port: Option<u16>,
-        /// Why the provider finds that it does not work, if it does.
+        /// The reason why the provider considers the machine broken. `None` if it does not.
         impaired: Option<String>,
     },
     /// The provider does not know it, although it is not new: it was deleted long ago, or belongs to another account.
     Missing,
-    /// It does not run, but still has its disks and may be started again. With the reason.
+    /// The machine does not run, but still has its disks and may be started again. The text is the reason.
     Stopped(String),
-    /// It does not run and will not run again, with the reason.
+    /// The machine does not run and will not run again. The text is the reason.
     Gone(String),
-    /// As `Gone`, because the provider found no capacity for it after it had accepted the order.
+    /// The machine will never run, because the provider found no capacity for it after it had accepted the order.
     NoCapacity(String),
 }
 
@@ -186,13 +186,13 @@ pub struct OwnInstance {
 /// Why a provider did not do what it was asked to do.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ProviderError {
-    /// It refuses the request, and would refuse it again: a missing permission, a wrong parameter, a quota.
+    /// The provider refuses the request, and would refuse it again, for example for a missing permission, a wrong parameter or a quota.
     #[error("{0}")]
     Refused(String),
-    /// It can't do it now: no capacity, too many requests, an error of its own.
+    /// The provider can't carry out the request now, because of missing capacity, too many requests or an internal error.
     #[error("{0}")]
     Busy(String),
-    /// It did not answer, so it may have done it.
+    /// The provider did not answer, so it may have carried out the request.
     #[error("{0}")]
     Unknown(String),
 }
@@ -200,10 +200,9 @@ pub enum ProviderError {
 /// The keys of an account at AWS, or at a cloud with the same API. It has no `Debug`, so that they are never logged.
 #[derive(serde::Deserialize)]
 pub struct AccountKeys {
-    /// Names the key.
     pub access_key_id: String,
     /// Signs requests.
     pub secret_access_key: String,
-    /// Goes with keys that expire.
+    /// Only temporary keys have a session token.
     pub session_token: Option<String>,
 }

@@ -11,21 +11,21 @@ use super::{InstanceState, OwnInstance, ProviderError};
 pub struct Watched {
     /// The provider's id of the machine.
     pub instance: String,
-    /// Empty if it is not known.
+    /// The machine's availability zone. It is empty if the zone is not known.
     pub zone: String,
-    /// Where it is registered. `None` if an earlier release has done that.
+    /// The load balancers that the machine is registered with. `None` if an earlier release registered it and did not store them.
     pub registered: Option<Vec<Registration>>,
 }
 
-/// The provider's answer. Each part can fail alone.
+/// The provider's answer about its machines. Each part can fail independently of the others.
 pub struct Survey {
-    /// As [`super::Provider::own_instances`].
+    /// All machines of this control plane, as [`super::Provider::own_instances`] returns them.
     pub own: Result<Vec<OwnInstance>, ProviderError>,
-    /// The machines that it was asked about, by their ids.
+    /// The status of each machine that the provider was asked about, by the machine's id.
     pub machine_statuses: BTreeMap<String, Result<MachineStatus, ProviderError>>,
     /// For how long a machine must be unhealthy before it is replaced.
     pub replace_unhealthy: Option<Duration>,
-    /// Whether it has refused a request because there were too many. Its errors then say nothing about a zone.
+    /// Whether the provider has throttled a request. If so, its errors don't show that a zone is down.
     pub is_throttled: bool,
 }
 
@@ -36,7 +36,7 @@ pub struct MachineStatus {
     pub state: InstanceState,
     /// The result of its load balancers' health checks.
     pub health: Health,
-    /// Why the provider plans to end it, if it does.
+    /// The reason why the provider plans to end the machine. `None` if it has no such plan.
     pub ends: Option<String>,
 }
 
@@ -50,9 +50,9 @@ impl MachineStatus {
 /// Whether the application on a machine passes its health checks.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Health {
-    /// It passes them, or its health is not checked.
+    /// The application passes its health checks, or has none.
     Good,
-    /// It fails them, for this reason.
+    /// The application fails its health checks. The text is the reason.
     Bad(String),
     /// The provider could not be asked.
     Unknown,

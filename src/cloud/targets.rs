@@ -18,7 +18,8 @@ pub async fn call_all(provider: &dyn Provider, calls: &[Call]) -> Result<(), Pro
     errors.into_iter().min_by_key(|error| matches!(error, ProviderError::Refused(_))).map_or(Ok(()), Err)
 }
 
-/// Makes the first calls without a read, which may not show a recent change yet. Harmless if repeated.
+/// Makes the first calls of a transition. It does not read the state first, because a read may not show a recent change yet. Harmless if
+/// repeated.
 ///
 /// # Errors
 /// A call has failed.
@@ -26,7 +27,7 @@ pub async fn begin(provider: &dyn Provider, transition: &Transition) -> Result<(
     let instance = &transition.host().instance;
     let called = call_all(provider, &transition.calls(Instance::default())).await;
     match called {
-        // Somebody else may have taken it out. If not, `advance` meets the same refusal.
+        // A refusal is ignored, because somebody else may have deregistered the machine. If not, `advance` gets the same refusal.
         Ok(()) | Err(ProviderError::Refused(_)) if transition.is_leaving() => {
             provider.leave_service(instance).await
         }
@@ -35,7 +36,7 @@ pub async fn begin(provider: &dyn Provider, transition: &Transition) -> Result<(
     }
 }
 
-/// Reads, and makes the calls that are due. Returns what the machine waits for, or `None` once it has joined or left.
+/// Reads the machine's state, and makes the calls that are due. Returns what the machine waits for, or `None` once it has joined or left.
 ///
 /// # Errors
 /// A request has failed. [`ProviderError::Refused`] also if the machine will never join.

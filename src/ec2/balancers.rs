@@ -16,7 +16,7 @@ use rscaler_cloud::ProviderError;
 
 /// Codes which mean that the load balancer does not exist.
 pub(super) const DELETED: [&str; 2] = ["LoadBalancerNotFound", "TargetGroupNotFound"];
-/// Codes which mean that it does not know one of the targets.
+/// Error codes which mean that the load balancer does not know one of the targets.
 pub(super) const UNKNOWN_TARGET: [&str; 2] = ["InvalidInstance", "InvalidTarget"];
 
 /// Caches whether each target group identifies its targets by instance id or by IP address. A group can't change that.

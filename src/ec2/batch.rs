@@ -8,7 +8,8 @@ use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep_until};
 
-/// The pause after a request grows by this with each id in it. So a single caller hardly waits, and many share few requests.
+/// Each id in a request adds this much to the pause after that request. So a single caller hardly waits, and many callers share few
+/// requests.
 const PAUSE_PER_ID: Duration = Duration::from_millis(250);
 const PAUSE_MAX: Duration = Duration::from_secs(3);
 

@@ -1,4 +1,4 @@
-//! The SDK's clients for one profile.
+//! Creates the AWS SDK's clients for one profile.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -89,7 +89,7 @@ impl Clients {
     }
 }
 
-/// Whether a URL is one of AWS for EC2, such as a FIPS or VPC endpoint. Load balancers and STS don't answer there.
+/// Whether a URL is an AWS endpoint that serves only EC2, such as a FIPS or VPC endpoint. Load balancers and STS don't answer there.
 fn serves_only_ec2(url: &str) -> bool {
     let Ok(url) = reqwest::Url::parse(url) else { return false };
     let host = url.host_str().unwrap_or_default().trim_end_matches('.');

@@ -10,7 +10,7 @@ use rscaler_cloud::ProviderError;
 /// The code for an instance that EC2 does not know. New instances may be unknown for some time.
 pub(super) const NOT_FOUND: &str = "InvalidInstanceID.NotFound";
 
-/// Codes of refusals that end by themselves. Errors of the service itself are recognized by their HTTP status.
+/// The error codes of temporary refusals. Errors of the service itself are recognized by their HTTP status instead.
 const BUSY: [&str; 9] = [
     "RequestLimitExceeded",
     "Throttling",
@@ -25,7 +25,7 @@ const BUSY: [&str; 9] = [
 
 const FORBIDDEN: [&str; 3] = ["UnauthorizedOperation", "AccessDenied", "AccessDeniedException"];
 
-/// Whether the code of a refusal says that it ends by itself.
+/// Whether the error code says that the refusal is temporary.
 pub(super) fn is_busy(error: &impl ProvideErrorMetadata) -> bool {
     error.code().is_some_and(|code| BUSY.contains(&code))
 }

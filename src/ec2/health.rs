@@ -126,7 +126,7 @@ fn of_target(health: &TargetHealth) -> TargetState {
     match (health.state(), health.reason()) {
         (Some(State::Healthy), _) | (_, Some(Reason::HealthCheckDisabled)) => TargetState::Healthy,
         (Some(State::Draining), _) => TargetState::Draining,
-        // A network load balancer drains an unhealthy target, which stays registered.
+        // This state means that a network load balancer drains an unhealthy target. The target stays registered.
         (Some(State::UnhealthyDraining), _) => TargetState::Undecided(why),
         (_, Some(Reason::NotRegistered)) => TargetState::Absent,
         (_, Some(Reason::NotInUse | Reason::IpUnusable)) => TargetState::Unusable(why),

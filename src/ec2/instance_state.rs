@@ -80,13 +80,13 @@ fn state(instance: &Instance) -> Option<&InstanceStateName> {
     instance.state()?.name()
 }
 
-/// Whether it does not run and will not run again. We never start a stopped instance.
+/// Whether the instance does not run and will not run again. This includes a stopped instance, because rscaler never starts one.
 pub(super) fn has_ended(instance: &Instance) -> bool {
     use InstanceStateName::{ShuttingDown, Stopped, Stopping, Terminated};
     matches!(state(instance), Some(ShuttingDown | Terminated | Stopping | Stopped))
 }
 
-/// How it ended, such as `terminated: Server.SpotInstanceTermination: Spot instance termination`.
+/// Describes how the instance ended, such as `terminated: Server.SpotInstanceTermination: Spot instance termination`.
 fn end(instance: &Instance) -> String {
     let state = state(instance).map_or("gone", InstanceStateName::as_str);
     let reason = instance.state_reason().and_then(|reason| reason.message());

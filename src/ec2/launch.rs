@@ -84,7 +84,7 @@ impl Ec2 {
             _ => {
                 let is_throttled = is_busy(&error);
                 return Err(match failure(&format!("launch {choice}"), error) {
-                    // A fault of the service leaves open whether there is an instance.
+                    // After an internal error of the service, it is unknown whether the instance was launched.
                     ProviderError::Busy(why) if !is_throttled => ProviderError::Unknown(why),
                     other => other,
                 });
@@ -97,7 +97,7 @@ impl Ec2 {
     /// The instance with this order token, even if it was terminated within the last hour.
     pub(super) async fn ordered(&self, token: &str) -> Result<Option<Launched>, ProviderError> {
         let instances = self.list(vec![tag_filter(TOKEN, token)]).await?;
-        // There is more than one only if a cloud ignores client tokens. Then all peers choose the same.
+        // An order has several instances only if a cloud ignores client tokens. All peers then choose the same instance.
         let chosen = instances.iter().min_by_key(|instance| {
             let launched = instance.launch_time().map(|time| time.secs());
             (has_ended(instance), launched, instance.instance_id())

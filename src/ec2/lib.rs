@@ -137,7 +137,7 @@ impl Ec2 {
     }
 }
 
-/// How many instances EC2 lists at once.
+/// One page of EC2's list has at most this many instances.
 const PAGE_SIZE: i32 = 100;
 
 fn tag_filter(key: &str, value: &str) -> Filter {

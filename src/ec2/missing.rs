@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 /// EC2 may not know an instance yet for this long after its launch.
 const NEW_FOR: Duration = Duration::from_secs(300);
-/// If more instances are missing, all are forgotten. They then count as new for longer.
+/// If more than this many instances are missing, all records are cleared. The instances then count as new for longer.
 const INSTANCES_MAX: usize = 10_000;
 
 /// Since when EC2 has not known an instance that it was asked about.

@@ -1,4 +1,5 @@
-//! The least IAM policy with which a profile works. It is made without asking AWS, since it comes before any permission.
+//! Builds the minimal IAM policy with which a profile works. It does not ask AWS, because the policy is needed before any permission
+//! exists.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +25,7 @@ pub struct ClusterUse {
     pub failures: Vec<(Name, String)>,
     /// Whether a cluster follows a tag through the profile.
     pub is_followed: bool,
-    /// For each such cluster, how the host keys of its new instances get trusted.
+    /// For each cluster that follows a tag, how the host keys of its new instances become trusted.
     pub host_keys: Vec<(Name, String)>,
 }
 
@@ -34,12 +35,12 @@ pub struct ClusterUse {
 pub struct InUse {
     balancers: BTreeSet<Balancer>,
     has_spot: bool,
-    /// What clusters need besides.
+    /// What clusters need from the profile in addition, such as target groups and Auto Scaling groups.
     pub clusters: ClusterUse,
 }
 
 impl InUse {
-    /// What these machines use.
+    /// Collects the load balancers and the spot instances that these machines use.
     pub fn of<'a>(machines: impl Iterator<Item = &'a MachineFacts>) -> InUse {
         let mut in_use = InUse::default();
         for facts in machines {

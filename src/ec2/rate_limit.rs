@@ -27,9 +27,9 @@ pub(super) struct RateLimit {
     pub(super) launches: Bucket,
     /// A quarter of the bucket of classic load balancers, which holds 40 and refills 10 a second.
     pub(super) classic: Bucket,
-    /// The same for target groups, which have a bucket of their own.
+    /// Target groups get the same rate as classic load balancers, in a bucket of their own.
     pub(super) groups: Bucket,
-    /// Auto Scaling gets the same rate.
+    /// Auto Scaling gets the same rate as the load balancers.
     pub(super) auto_scaling: Bucket,
 }
 

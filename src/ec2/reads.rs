@@ -16,10 +16,10 @@ use super::error::{NOT_FOUND, failure};
 use super::health::Standings;
 use rscaler_cloud::ProviderError;
 
-/// The most ids in one request. DescribeInstanceStatus takes no more.
+/// One request has at most this many ids, which is the limit of DescribeInstanceStatus.
 pub(super) const IDS_MAX: usize = 100;
 
-/// What the callers of one profile share.
+/// The batches through which the callers of one profile share their requests.
 #[derive(Default)]
 pub(super) struct Reads {
     instances: Batch<Result<BTreeMap<String, Instance>, ReadFailure>>,
@@ -35,7 +35,7 @@ pub(super) struct ReadFailure {
 }
 
 impl Ec2 {
-    /// `None` if EC2 does not know it. Shares its request with other callers.
+    /// Reads one instance, in a request that is shared with other callers. Returns `None` if EC2 does not know the instance.
     pub(super) async fn instance(&self, id: &str) -> Result<Option<Instance>, ProviderError> {
         let (shared, is_shared) = self.reads.instances.read(id, |ids| self.instances_by_id(ids)).await;
         match &*shared {
@@ -49,7 +49,7 @@ impl Ec2 {
         }
     }
 
-    /// Those of the instances that EC2 knows.
+    /// Reads these instances. The result leaves out any that EC2 does not know.
     pub(super) async fn instances_by_id(
         &self,
         ids: Vec<String>,
@@ -61,7 +61,7 @@ impl Ec2 {
         Ok(instances.filter_map(|instance| Some((instance.instance_id.clone()?, instance))).collect())
     }
 
-    /// The results of EC2's own checks, for those of the instances that run.
+    /// Reads the results of EC2's status checks. Only running instances have them.
     pub(super) async fn statuses(
         &self,
         ids: Vec<String>,
@@ -73,8 +73,8 @@ impl Ec2 {
     }
 }
 
-/// Sends requests for all ids that EC2 knows. It refuses a whole request if it does not know one of them, so that one is
-/// repeated without the ids that the refusal names, or in halves if it names none.
+/// Sends requests for all ids that EC2 knows. EC2 refuses a whole request if one id is unknown. Such a request is repeated without the ids
+/// that the refusal names, or in two halves if it names none.
 async fn send_for_known_ids<A, E, F>(
     verb: &str,
     ids: Vec<String>,
@@ -106,7 +106,7 @@ where
         if part.len() == asked {
             parts.push(part.split_off(asked / 2));
         }
-        // A request without ids would be one for all instances.
+        // An empty part is skipped, because a request without ids would list all instances.
         if !part.is_empty() {
             parts.push(part);
         }

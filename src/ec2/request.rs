@@ -17,7 +17,7 @@ use super::template::{self, PublicIpConflict, Template};
 use super::{CLUSTER, CONTROL_PLANE, Ec2, NODE, PROFILE, TOKEN};
 use rscaler_cloud::Order;
 
-/// The limit of EC2, before base64.
+/// EC2 accepts at most this many bytes of user data, counted before base64 encoding.
 const USER_DATA_BYTES_MAX: usize = 16 << 10;
 
 /// Why no request can be built from a profile and its launch template.
@@ -119,7 +119,7 @@ impl Ec2 {
             .set_volume_type(disk.volume_type.as_deref().map(VolumeType::from))
             .set_iops(more.iops.map(saturating_i32))
             .set_throughput(more.throughput.map(saturating_i32))
-            // EC2 refuses `false` for a copy of an encrypted disk.
+            // The flag is left unset instead of `false`, because EC2 refuses `false` for a copy of an encrypted disk.
             .set_encrypted(disk.encrypted.then_some(true))
             .set_kms_key_id(more.kms_key)
             .delete_on_termination(true);

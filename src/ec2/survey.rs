@@ -15,7 +15,8 @@ use super::{Ec2, PROFILE, own_instance, tag_filter};
 use rscaler_cloud::survey::{Health, MachineStatus, Survey, Watched};
 use rscaler_cloud::{InstanceState, ProviderError};
 
-/// The codes of a spot request whose instance is interrupted. With the last three, it also runs for two more minutes.
+/// The status codes of a spot request whose instance is interrupted. With the last three codes, the instance still runs for two more
+/// minutes.
 const INTERRUPTED: [&str; 6] = [
     "marked-for-termination",
     "marked-for-stop",
@@ -24,7 +25,7 @@ const INTERRUPTED: [&str; 6] = [
     "instance-terminated-no-capacity",
     "instance-terminated-by-experiment",
 ];
-/// The most that EC2 lists at once.
+/// One page of EC2's list has at most this many spot requests.
 const SPOT_PAGE_SIZE: i32 = 1000;
 
 /// What each load balancer that answers says about its targets.
@@ -159,7 +160,7 @@ impl Ec2 {
         while let Some(request) = requests.next().await {
             let request = request.map_err(|error| failure("list spot requests", error))?;
             let code = request.status().and_then(|status| status.code());
-            // Other clouds may ignore the filter.
+            // The code is checked again here, because other clouds may ignore the filter.
             if let Some((instance, code)) =
                 request.instance_id().zip(code.filter(|code| INTERRUPTED.contains(code)))
             {
@@ -193,7 +194,7 @@ fn planned_end(status: &InstanceStatus) -> Option<String> {
             .code()
             .filter(|code| matches!(code, EventCode::InstanceRetirement | EventCode::InstanceStop))?;
         let text = event.description().unwrap_or("no reason given");
-        // Past events stay in the list for a week.
+        // Completed and cancelled events are skipped. EC2 keeps them in the list for a week.
         let is_past = text.starts_with("[Completed]") || text.starts_with("[Canceled]");
         (!is_past).then(|| format!("EC2 has scheduled its retirement ({}): {text}", code.as_str()))
     })

@@ -59,7 +59,8 @@ impl Ec2 {
                 }
             }
         }
-        // The groups come last. Otherwise an instance whose termination begins in between would seem deregistered by hand.
+        // The Auto Scaling groups are read last. Otherwise an instance whose termination begins between the reads would seem deregistered
+        // by hand.
         self.read_groups(withdrawals, &described, &mut observed).await;
         let remembered =
             BTreeSet::from_iter(withdrawals.instances.keys().chain(withdrawals.addresses.keys()));
@@ -178,7 +179,8 @@ impl Ec2 {
         for Member { host, membership } in members {
             let address =
                 described.get(&host.instance).and_then(|instance| instance.private_ip_address.clone());
-            // `kind` is a guess if the credentials may not describe the target group.
+            // The address is looked for in the list too, because `kind` is only a guess if the credentials may not describe the target
+            // group.
             let is_address_listed =
                 listed.as_ref().zip(address.as_ref()).is_some_and(|(all, address)| all.contains_key(address));
             let target = match &membership.target {
@@ -283,7 +285,8 @@ impl Ec2 {
             }
             let states = match self.standings(&balancer, Vec::new()).await {
                 Ok(states) => states.unwrap_or_default(),
-                // Drains must go on with a policy that does not allow this read. `ec2 check` names the load balancer.
+                // A refusal is ignored, because draining must work even if the policy does not allow this read. `ec2 check` names the load
+                // balancer.
                 Err(ProviderError::Refused(_)) => continue,
                 Err(error) => {
                     for (_, instance) in members {

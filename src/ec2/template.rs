@@ -98,7 +98,7 @@ pub(super) fn public_ip(
         has_groups.then_some(PublicIpConflict::SecurityGroupsOutsideInterface)
     };
     match (profile.options.public_ip, conflict) {
-        // EC2 gives such instances no public address anyway.
+        // The request leaves the setting out, because EC2 gives no public address to an instance with several interfaces anyway.
         (Some(false), _) if interfaces > 1 => Ok(None),
         (Some(_), Some(conflict)) => Err(conflict),
         (Some(wanted), None) => Ok(Some(wanted)),

@@ -28,7 +28,7 @@ pub(super) struct AddNodeExecutor {
 }
 
 impl AddNodeExecutor {
-    /// Tries to reach new nodes over connections of `pool`.
+    /// Creates an executor that connects to new nodes through `pool`.
     pub(super) fn new(handle: Handle, targets: Arc<Targets>, pool: Pool) -> AddNodeExecutor {
         AddNodeExecutor { handle, targets, pool }
     }
@@ -60,7 +60,7 @@ impl AddNodeExecutor {
             let reserved = match name.take() {
                 Some(name) => name,
                 None => {
-                    // If somebody repeats a run, its machine may be there already.
+                    // If somebody repeats a run, the machine may already be a host of the cluster.
                     let known = self.handle.read(|state| host_at_same_address(state, &node));
                     if let Some(known) = known {
                         return Ok((known, false));
@@ -80,7 +80,7 @@ impl AddNodeExecutor {
         }
     }
 
-    /// The cluster's name with the lowest number that no node has.
+    /// Returns an unused node name: the cluster's name followed by the lowest free number.
     fn free_name(&self, cluster: &Name) -> anyhow::Result<Name> {
         let mut names = (1..).map(|number| Name::new(&format!("{cluster}-{number}")));
         let free = self
@@ -108,7 +108,7 @@ impl AddNodeExecutor {
         match self.handle.submit(origin, Command::Configure(vec![change])).await {
             Ok(_) => Ok(true),
             Err(SubmitError::Rejected(refused)) if refused.kind == RejectionKind::Conflict => {
-                // Perhaps an earlier attempt has created it.
+                // An earlier attempt may have created the node, so read the latest state.
                 self.handle.linearize().await?;
                 Ok(self.handle.read(|state| state.node(name) == Some(node)))
             }

@@ -10,7 +10,7 @@ use tar::{Archive, EntryType};
 
 use rscaler_sandbox::python::create_readable;
 
-/// How long the content of an archive may be.
+/// The unpacked content of an archive may have at most this many bytes.
 const BYTES_MAX: u64 = 64 << 20;
 /// How many files, directories and links an archive may have.
 const ENTRIES_MAX: usize = 10_000;

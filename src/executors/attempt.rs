@@ -148,8 +148,8 @@ impl AttemptRunner {
         let verdict = self.report(Progress::Started).await;
         if verdict != Verdict::Taken {
             debug!(?verdict, "not begun");
-            // Either the task no longer belongs to this peer; then the attempt is revoked. Or the task was cancelled first. The
-            // state here may be behind, so the cancellation may not have arrived yet.
+            // There are two possible causes. If the task no longer belongs to this peer, the attempt will be revoked. If the task was
+            // cancelled first, the cancellation may not have arrived yet, because the state here may be behind.
             if awake::timeout(CANCEL_TIMEOUT, self.signals.cancel.cancelled()).await.is_ok() {
                 self.cancel_early().await;
             }
@@ -163,7 +163,7 @@ impl AttemptRunner {
         self.finish(Some(&work.output), ending).await;
     }
 
-    /// Ends a task that was cancelled before this attempt began. What a lost attempt has begun on its node is ended there.
+    /// Ends a task that was cancelled before this attempt began. If a lost attempt has started something on the node, that is ended too.
     async fn cancel_early(&self) {
         if self.task.lost_attempt().is_none() || !self.action.kind.content().is_resumable() {
             return self
@@ -208,7 +208,7 @@ impl AttemptRunner {
         Asker {
             prompts: self.prompts.clone(),
             reports: self.reports(),
-            // An answer to a question of an earlier attempt must not reach this one.
+            // Each attempt numbers its questions in its own range, so that it never gets the answer to a question of an earlier attempt.
             asked: AtomicU32::new(self.task.attempt.saturating_mul(Asker::QUESTIONS_MAX)),
         }
     }

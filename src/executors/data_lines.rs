@@ -46,7 +46,7 @@ impl DataLines {
         rest
     }
 
-    /// No more of the present line follows. Returns it if it is for people.
+    /// Ends the current line. Returns it if it is ordinary output and not a data line.
     pub(super) fn end(&mut self) -> Vec<u8> {
         let line = std::mem::take(&mut self.held);
         match line.strip_prefix(self.prefix) {

@@ -272,7 +272,7 @@ fn view_of(state: &State, task: &Arc<Task>) -> TaskView {
     TaskView { task: Arc::clone(task), action: state.action_of(task.id) }
 }
 
-/// The span of a task's current attempt. It has the level `error`, so that the filter `warn` keeps it.
+/// Creates the tracing span of a task's current attempt. It has the level `error`, so that the log filter `warn` keeps it.
 fn attempt_span(state: &State, task: &Task) -> Span {
     let Some(run) = state.run(task.run) else {
         return error_span!("attempt", task = task.id.0, attempt = task.attempt, run = task.run.0);

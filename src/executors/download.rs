@@ -61,7 +61,7 @@ impl Download {
         Download { script, given: vec![directory.to_path_buf()] }
     }
 
-    /// For the program's arguments and variables.
+    /// Returns the command, so that the caller can add arguments and environment variables.
     pub(super) fn command(&mut self) -> &mut Command {
         &mut self.script.command
     }
@@ -80,7 +80,7 @@ impl Download {
         let Process { mut supervisor, mut input, user } =
             self.script.start().map_err(DownloadError::Start)?;
         self.given.iter().try_for_each(|path| user.give(path)).map_err(DownloadError::Start)?;
-        // If the program has ended already, its output says why.
+        // A write error is ignored: if the program has ended already, its output says why.
         let _ = input.write_all(b"\n").await;
         let (printed, of_supervisor) =
             tokio::join!(end_of(supervisor.stdout.take()), end_of(supervisor.stderr.take()));
@@ -109,7 +109,7 @@ async fn end_of(stream: Option<impl AsyncRead + Unpin>) -> String {
     while let Ok(count @ 1..) = stream.read(&mut buffer).await {
         end.extend_from_slice(&buffer[..count]);
         if let Some(excess @ 1..) = end.len().checked_sub(QUOTED_BYTES_MAX) {
-            // Half a line may begin with half a secret, which could not be masked.
+            // The partial first line is dropped, because it may begin with a part of a secret, which could not be masked.
             let line = end[excess..].trim_ascii_end().iter().position(|byte| *byte == b'\n');
             end.drain(..excess + line.unwrap_or(0));
         }

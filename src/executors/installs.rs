@@ -24,13 +24,14 @@ use rscaler_sandbox::python;
 const TIME_MAX: Duration = Duration::from_secs(900);
 /// How often a peer tries to take the lock while another installation holds it.
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// How many installations are kept however old they are, if they fit into [`BYTES_MAX`].
+/// This many installations are kept regardless of their age, if they fit into [`BYTES_MAX`].
 const KEPT_MIN: usize = 16;
-/// The others are deleted when they were not used for this long.
+/// Any further installation is deleted when it has not been used for this long.
 const UNUSED_MAX: Duration = Duration::from_secs(2 * 24 * 3600);
-/// The size of all installations. Beyond it, those that were not used for the longest time are deleted.
+/// The limit for the total size of all installations. Above it, the least recently used ones are deleted.
 const BYTES_MAX: u64 = 8 << 30;
-/// What was used this recently stays in any case: its task may still be installing something else before its script starts.
+/// An installation that was used this recently is never deleted, because its task may still be installing something else before its script
+/// starts.
 const UNUSED_MIN: Duration = Duration::from_secs(3600);
 /// The prefixes of the peer's environment variables that configure where packages come from.
 const SETTINGS: [&str; 2] = ["PIP_", "ANSIBLE_GALAXY_"];
@@ -61,7 +62,7 @@ impl Install {
         self.run_for(file, output, program, prepare).await
     }
 
-    /// Like [`Install::run`], if the project has another name for the `file`.
+    /// Works like [`Install::run`], for a project in which the `file` has a different name.
     pub(super) async fn run_for(
         self,
         file: &str,

@@ -21,7 +21,7 @@ pub(super) async fn keep_files(root: &Path, below: &Path, work: &Work) {
     keep_files_if(root, below, work, |_| true).await;
 }
 
-/// Like [`keep_files`], for those that `is_wanted` chooses by their path from `below`.
+/// Works like [`keep_files`], but keeps only the files that `is_wanted` accepts. `is_wanted` gets each path relative to `below`.
 pub(super) async fn keep_files_if(
     root: &Path,
     below: &Path,

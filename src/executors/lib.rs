@@ -98,7 +98,7 @@ pub struct Work {
     pub action: Arc<Action>,
     /// Takes the task's output. Never waits.
     pub output: OutputSink,
-    /// Asks people.
+    /// Sends the task's questions to people, and receives their answers.
     pub asker: Asker,
     /// Reports what the task has reached or made, besides its output.
     pub reports: Reports,
@@ -110,7 +110,7 @@ pub struct Work {
 }
 
 impl Work {
-    /// Waits until this peer may begin another effect. False if its session is over. Cancel safe.
+    /// Waits until this peer may begin another action with side effects. Returns false if its session is over. Cancel safe.
     pub async fn may_act(&self) -> bool {
         self.permit.granted().await
     }

@@ -15,7 +15,7 @@ use rscaler_ssh::mask::{Held, Secrets};
 
 /// How many bytes of the beginning are kept while the log accepts nothing.
 const HEAD_BYTES_MAX: usize = 512 << 10;
-/// How many bytes of the end are kept.
+/// How many bytes of the end of the output are kept while the log accepts nothing.
 const TAIL_BYTES_MAX: usize = 512 << 10;
 /// Up to this many bytes, an attempt's output is read only as fast as the log accepts it, so that nothing is dropped that the log would
 /// keep.
@@ -27,9 +27,9 @@ pub(super) const PIECE_COST: usize = 96;
 const BATCH_BYTES: usize = 32 << 10;
 /// The maximum number of bytes in one report.
 const BATCH_BYTES_MAX: usize = 256 << 10;
-/// How long the first byte waits for more.
+/// Output waits at most this long after its first byte, so that more can be sent in the same batch.
 pub(super) const LINGER: Duration = Duration::from_millis(200);
-/// The same for the first output of an attempt, for which a person may be waiting.
+/// The first output of an attempt waits only this long, because a person may be waiting for it.
 pub(super) const FIRST_LINGER: Duration = Duration::from_millis(20);
 /// How many bytes an attempt may send at once, and then per second. The log keeps 4 MiB of a task's output. Output that is
 /// faster than this for long would be cut there anyway, but only after every peer has written it to disk.
@@ -111,7 +111,7 @@ impl OutputSink {
         self.write(Stream::Note, text.as_bytes());
     }
 
-    /// From now on, lines of stdout that begin with `prefix` are no output, but data for the executor.
+    /// From now on, lines of stdout that begin with `prefix` are removed from the output and kept as data for the executor.
     pub(super) fn expect_data(&self, prefix: &'static str) {
         self.shared.mask.lock().data = Some(DataLines::new(prefix));
     }
@@ -223,7 +223,7 @@ impl Piece {
 struct Buffer {
     head: VecDeque<Piece>,
     tail: VecDeque<Piece>,
-    /// Includes [`PIECE_COST`] for each piece, as do the next two.
+    /// The size of the head. Like the next two fields, it includes [`PIECE_COST`] for each piece.
     head_bytes: usize,
     tail_bytes: usize,
     /// Bytes dropped between head and tail.

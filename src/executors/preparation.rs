@@ -6,7 +6,8 @@ use tokio::time::sleep_until;
 
 use crate::{Work, ending};
 
-/// Why an action has not begun, or has no result of its own. Each has its own ending, by which the action's `retry` decides about another attempt.
+/// Why an action has not begun, or has no result of its own. Each variant leads to a different ending, from which the action's `retry`
+/// decides about another attempt.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Unfinished {
     #[error("{0}")]

@@ -38,7 +38,7 @@ struct OpenQuestion {
 pub struct Answer {
     /// The answer. It may be a password.
     pub text: Secret,
-    /// Who gave it.
+    /// Who gave the answer.
     pub by: String,
 }
 
@@ -86,7 +86,7 @@ impl Asker {
         self.ask_unless(text, default, is_secret, until, &CancellationToken::new()).await
     }
 
-    /// Like [`Asker::ask`], but takes the question back when it is `withdrawn`.
+    /// Works like [`Asker::ask`], but takes the question back when it is `withdrawn`.
     pub(super) async fn ask_unless(
         &self,
         text: String,
@@ -121,7 +121,7 @@ impl Asker {
     }
 }
 
-/// Makes sure that nothing waits for an answer after its question.
+/// A guard that removes a question from the open questions when it is dropped, so that no answer is awaited any longer.
 struct Forget<'a> {
     prompts: &'a Prompts,
     task: TaskId,

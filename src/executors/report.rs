@@ -21,11 +21,11 @@ const WAITING_MAX: usize = 256;
 const REPORTS_MAX: usize = 128;
 /// How many bytes of output one entry can contain, including [`PIECE_COST`] for each piece.
 const BYTES_MAX: usize = 512 << 10;
-/// How long one attempt to submit an entry may take, and a second more for each MiB. The next attempt uses the same request id.
+/// The timeout of one attempt to submit an entry. One second is added for each MiB. The next attempt uses the same request id.
 const TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
-/// How long output waits at most until this peer's storage has caught up. This keeps the log free for everything else. If the
-/// storage makes no progress for this long, the peer stops.
+/// Output waits at most this long for this peer's storage to catch up. The wait keeps the log free for other entries. If the storage makes
+/// no progress for this long, the peer stops.
 const STORAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What happened to a report.
@@ -177,7 +177,7 @@ impl ReportLoop {
         // is added twice.
         let request = RequestId::passing(rand::random());
         let actor = Actor::Peer(self.handle.local());
-        // A large file takes its time on a slow network.
+        // The timeout grows with the size, because a large file takes long on a slow network.
         let bytes: usize = batch.iter().map(|item| item.bytes).sum();
         let timeout = TIMEOUT + Duration::from_secs((bytes >> 20) as u64);
         let tasks: Vec<u64> = batch.iter().map(|item| item.report.task.0).collect();
@@ -220,7 +220,7 @@ impl ReportLoop {
 
 fn answer(batch: Vec<Item>, verdict: impl Fn(usize) -> Verdict) {
     for (index, item) in batch.into_iter().enumerate() {
-        // Fails if the attempt was revoked and no longer waits for the answer.
+        // An error is ignored. It means that the attempt was revoked and no longer waits for the answer.
         let _ = item.answer.send(verdict(index));
     }
 }

@@ -1,5 +1,5 @@
-//! Tasks of people's terminals. The person's own connection does the work, and this only joins it with its task, so that the
-//! output is recorded and cancelling the task ends the terminal.
+//! Runs the tasks that belong to people's terminals. The person's own connection does the work. This module only links the connection to
+//! its task, so that the output is recorded and cancelling the task ends the terminal.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -47,7 +47,7 @@ pub struct Terminals {
 
 /// A terminal whose task is running. The task ends when this is dropped.
 pub struct Terminal {
-    /// Takes the recording.
+    /// Receives the recording of the terminal.
     pub output: OutputSink,
     /// Cancelled when the terminal must end.
     pub cancel: CancellationToken,
@@ -57,7 +57,7 @@ pub struct Terminal {
 impl Terminal {
     /// Ends the task of the terminal.
     pub fn end(self, exit_code: Option<i32>) {
-        // Nobody listens if the task was cancelled.
+        // An error is ignored, because nobody listens if the task was cancelled.
         let _ = self.ended.send(exit_code);
     }
 }
@@ -95,7 +95,7 @@ impl Terminals {
         })
     }
 
-    /// The person who waits for this run.
+    /// Returns the sender through which the person who waits for this run gets the terminal.
     async fn person(&self, run: RunId) -> oneshot::Sender<Terminal> {
         loop {
             let changed = self.changed.notified();
@@ -116,11 +116,11 @@ impl Executor<TerminalAction> for Terminals {
         if joined.is_err() || joined.is_ok_and(|person| person.send(terminal).is_err()) {
             return ending(EndingResult::Failed, None, "the person is not connected to this peer any more");
         }
-        // If this future is dropped, nobody records the terminal any more.
+        // The terminal is closed if this future is dropped, because nobody would record it any more.
         let closing = work.cancel.clone().drop_guard();
         let result = tokio::select! {
             biased;
-            // What the last command returned says nothing about the terminal.
+            // The task succeeds with any exit code, because the code of the last command says nothing about the terminal.
             exit_code = ended => ending(EndingResult::Succeeded, exit_code.ok().flatten(), ""),
             () = work.cancel.cancelled() => ending(EndingResult::Cancelled, None, "it was closed"),
             () = sleep_until(work.deadline) => {

@@ -13,14 +13,14 @@ use rscaler_archive::{Entry, EntryKind};
 use rscaler_sandbox::User;
 use rscaler_sandbox::python::create_readable;
 
-/// The permissions that paths of a project have there, if they differ from those with which they are unpacked.
+/// The permissions that the project stores for its paths. Only those that differ from the permissions on disk after unpacking are listed.
 pub(super) type Modes = BTreeMap<PathBuf, u32>;
 
 /// A script's own copy of its files, which it can change.
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
     pub root: PathBuf,
-    /// Where the tool starts.
+    /// The working directory in which the tool starts.
     pub directory: PathBuf,
     pub script: PathBuf,
 }

@@ -13,7 +13,7 @@ use super::Work;
 pub(super) struct Variables {
     /// The values of the action's parameters.
     pub(super) parameters: BTreeMap<String, String>,
-    /// `RSCALER_RUN` and the like.
+    /// The variables that describe the run, such as `RSCALER_RUN`.
     context: Vec<(String, String)>,
 }
 
@@ -33,7 +33,7 @@ impl Variables {
             let text =
                 rscaler_inventory::argument(handle, &name, &argument, |secret| work.output.hide(secret));
             let text = text.with_context(|| format!("parameter `{name}`"))?;
-            // Only now is the value of a stored secret known.
+            // The value is validated here, because the value of a stored secret is not known earlier.
             let parameter =
                 work.action.parameters.iter().find(|parameter| parameter.name == name && parameter.secret);
             if let Some(parameter) = parameter {
@@ -45,7 +45,7 @@ impl Variables {
         Ok(Variables { parameters, context })
     }
 
-    /// All of them, as environment variables.
+    /// Returns all values as environment variables.
     pub(super) fn environment(&self) -> BTreeMap<String, String> {
         self.parameters.clone().into_iter().chain(self.context.clone()).collect()
     }
@@ -88,7 +88,8 @@ fn check_required_results(
 /// How a task deals with the results of earlier steps. Steps of a form that 0.1.0 had get warnings instead of refusals.
 pub(super) struct ResultRules {
     pub(super) is_job: bool,
-    /// Whether its step cleans up after a failure, which is when results are missing.
+    /// Whether the step runs even if results are missing. A step that cleans up after a failure does, because results are often missing
+    /// then.
     pub(super) runs_without_results: bool,
     /// The defaults of the action's parameters.
     pub(super) defaults: BTreeMap<String, String>,
@@ -102,7 +103,8 @@ impl ResultRules {
         let parameters = work.action.parameters.iter();
         ResultRules {
             is_job,
-            // No release has run a step that reads an unusable result, so its script may have no guard.
+            // An unusable result always stops the step. No earlier version of rscaler has run such a step, so its script may have no
+            // guard.
             runs_without_results: !is_job
                 && matches!(when, Some(When::Failed | When::Always))
                 && !handle.read(|state| rscaler_state::has_unusable_result(state, task)),
@@ -112,7 +114,7 @@ impl ResultRules {
         }
     }
 
-    /// For a step that runs although the result `name` is missing.
+    /// Builds the warning for a step that runs although the result `name` is missing.
     pub(super) fn warning_of_missing(&self, name: &str, why: &str) -> String {
         if self.defaults.contains_key(name) {
             format!("warning: {why}; this step gets the default of `{name}` instead")
@@ -121,7 +123,7 @@ impl ResultRules {
         }
     }
 
-    /// In 0.1.0, the default of a parameter won over a result of its name.
+    /// Returns a warning if a result replaces the default of the parameter with the same name. In 0.1.0, the default took precedence.
     pub(super) fn warning_of_replaced(&self, name: &str, result: &str) -> Option<String> {
         self.defaults.get(name).filter(|default| !self.is_job && *default != result)?;
         Some(format!(
@@ -134,11 +136,11 @@ impl ResultRules {
 /// The results of earlier steps, for a program that may serve several nodes.
 #[derive(Default, Serialize)]
 pub(super) struct Results {
-    /// Those that are the same for all its nodes.
+    /// The results that have the same value on all of the program's nodes.
     pub(super) values: BTreeMap<String, String>,
-    /// For each of the others, why it has no such value.
+    /// For each other result, the reason why it has no common value.
     missing: BTreeMap<String, String>,
-    /// The values that these have on single nodes.
+    /// The values that those other results have on individual nodes.
     by_node: BTreeMap<String, BTreeMap<Name, String>>,
 }
 
@@ -173,7 +175,7 @@ impl Results {
         results.by_node.retain(|name, _| results.missing.contains_key(name));
         let rules = ResultRules::of(handle, work);
         for name in results.values.keys().chain(results.by_node.keys()) {
-            // In 0.1.0, fabfiles and playbooks got no results, and only the script knows its own defaults.
+            // A note is printed, because fabfiles and playbooks got no results in 0.1.0, and only the script knows its own defaults.
             if !rules.is_job && !is_argument(handle, work, name) {
                 work.output
                     .note(&format!("the result `{name}` overrides any default of that name in the script"));

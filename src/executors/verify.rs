@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The step checks more often at first, because a bad version keeps serving until a strict step has its first verdict.
 const SHORT_PAUSE: Duration = Duration::from_millis(250);
 const SHORT_PAUSES_FOR: Duration = Duration::from_secs(30);
-/// While the step waits, its present reason is noted this often.
+/// While the step waits, it reports its current reason at this interval.
 const NOTE_EVERY: Duration = Duration::from_secs(15);
 
 pub(super) struct VerifyExecutor {
@@ -80,7 +80,8 @@ impl VerifyExecutor {
         VerifyExecutor { handle, evaluations: Semaphore::new(1) }
     }
 
-    /// The condition with the formulas of its measures, the values of the job's parameters, and the results of earlier steps.
+    /// Returns the condition after substituting the formulas of its measures, the values of the job's parameters, and the results of
+    /// earlier steps.
     fn with_values(&self, verify: &VerifyAction, node: &Name, work: &Work) -> anyhow::Result<VerifyAction> {
         let given = Variables::of(&self.handle, work)?.parameters;
         let results =
@@ -104,7 +105,7 @@ impl VerifyExecutor {
         Ok(verify)
     }
 
-    /// Whether the task belongs to a rollback, and the host has served with a false condition when that was started.
+    /// Whether the task belongs to a rollback, and the host was already serving with a false condition when the rollback started.
     async fn was_false_before_rollback(&self, verify: &VerifyAction, node: &Name, work: &Work) -> bool {
         let started = self.handle.read(|state| {
             let run = state.run(work.task.run)?;

@@ -31,7 +31,7 @@ pub(super) struct Workspace {
     pub(super) script: PathBuf,
     /// Why archives were not unpacked, for the output of each task.
     pub(super) notes: Vec<String>,
-    /// Where the script is in its project, and the version of that.
+    /// The script's location in its project, and the version of the project.
     pub(super) project: Option<(ProjectAction, ProjectVersion)>,
     /// The Python packages that were installed for the project.
     pub(super) packages: OnceLock<InUse>,
@@ -70,7 +70,7 @@ impl Workspace {
                 let Some(name) = archive::directory_name(file.as_str()) else { continue };
                 let content = std::fs::read(self.directory().join(file.as_str()))?;
                 let target = self.directory().join(name);
-                // Most scripts that copy an archive to their hosts don't need its content here.
+                // A failure is only a note, because most scripts that copy an archive to their hosts don't need its content here.
                 if self.is_project() && target.symlink_metadata().is_ok() {
                     self.notes.push(format!("{file} is not unpacked: the project has its own {name}"));
                 } else if let Err(why) = archive::unpack(&content, &target) {
@@ -169,7 +169,7 @@ impl Workspace {
         self.project.is_some()
     }
 
-    /// Where the tool starts, in [`Workspace::files`].
+    /// Returns the directory within [`Workspace::files`] in which the tool starts.
     pub(super) fn directory(&self) -> PathBuf {
         let start = self.project.as_ref().map_or("", |(action, _)| action.directory.as_str());
         self.files().join(start).components().collect()
@@ -203,7 +203,7 @@ fn size_and_time(path: &Path) -> Option<(u64, Option<SystemTime>)> {
 }
 
 fn write_readable(handle: &Handle, run: RunId, path: &Path, value: &Value) -> anyhow::Result<()> {
-    // Neither scripts nor files can be secrets.
+    // Nothing needs to be masked, because neither scripts nor files can be secrets.
     std::fs::write(path, rscaler_inventory::bytes_in(handle, run, value, |_| ())?)?;
     Ok(set_mode(path, 0o644)?)
 }

@@ -12,7 +12,7 @@ use tokio::net::UnixStream;
 
 use super::FindEndpoint;
 
-/// The longest question.
+/// One request line may have at most this many bytes.
 const LINE_BYTES_MAX: u64 = 2048;
 
 /// A host as a script writes it, such as `deploy@10.0.1.11:2222`.
@@ -29,13 +29,13 @@ pub struct Address {
 /// Why an address leads to no node, as a text for the program.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum NotFound {
-    /// No node has it.
+    /// No node has this address.
     #[error("{0}")]
     Unknown(String),
-    /// Several nodes have it.
+    /// Several nodes have this address.
     #[error("{0}")]
     Ambiguous(String),
-    /// The program may not reach the node that has it.
+    /// A node has this address, but the program may not reach it.
     #[error("{0}")]
     Forbidden(String),
 }

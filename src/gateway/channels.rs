@@ -12,7 +12,7 @@ use super::server::{self, Client, Opening, Target};
 use super::watcher::Watcher;
 use rscaler_ssh::ChannelTarget;
 
-/// What all channels of some clients have in common.
+/// The settings and the state that all channels of a group of clients share.
 pub(super) struct Channels {
     /// Whether clients may connect to TCP ports on the loopback interface of a node.
     pub(super) allows_tcp: bool,

@@ -11,15 +11,15 @@ const LINE_MAX: u64 = 512;
 /// What a client wants.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// To talk to the owner of the gateway.
+    /// The client wants to talk to the owner of the gateway.
     Control,
-    /// To ask which nodes have some addresses.
+    /// The client wants to ask which nodes have certain addresses.
     Find,
-    /// To get the password for sudo on this node.
+    /// The client wants the sudo password of this node.
     Sudo(String),
-    /// To ask which login errors mean that this node did not answer.
+    /// The client wants to know which login errors mean that this node did not answer.
     ConnectionErrors(String),
-    /// To talk to an SSH server that leads to the node with this host and port.
+    /// The client wants an SSH connection to the node with this host and port.
     Ssh(String, Option<u16>),
 }
 
@@ -32,7 +32,7 @@ pub(super) async fn read(stream: &mut BufReader<UnixStream>, token: &str) -> Opt
 
 fn parse(line: &str, token: &str) -> Option<Purpose> {
     let (given, purpose) = line.strip_suffix('\n')?.split_once(' ')?;
-    // The time that it takes to compare hashes says nothing about the token.
+    // The hashes are compared instead of the tokens, so that the time of the comparison reveals nothing about the token.
     let hash = |token: &str| digest(&SHA256, token.as_bytes());
     if hash(given).as_ref() != hash(token).as_ref() {
         return None;

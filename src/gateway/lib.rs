@@ -140,7 +140,7 @@ impl Gateway {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
         }
         let listener = UnixListener::bind(&path)?;
-        // The program may have another user. The token protects the socket.
+        // Everybody may open the socket, because the program may run as another user. The token protects it.
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o666))?;
         let token = Secret::new(hex::encode(rand::random::<[u8; 32]>()));
         let host_key = Arc::new(HostKey::generate().map_err(io::Error::other)?);
@@ -179,7 +179,7 @@ impl Gateway {
         [(PATH_VARIABLE, path), (TOKEN_VARIABLE, self.token.expose().to_owned())]
     }
 
-    /// From now on, a new channel waits until this peer may act. Those that are open go on.
+    /// From now on, a new channel waits until this peer may act. Channels that are already open are not affected.
     pub fn require(&self, permit: rscaler_lease::Permit) {
         let _ = self.shared.channels.life.permit.set(permit);
     }
@@ -194,7 +194,7 @@ impl Gateway {
         self.control.lock().await.recv().await
     }
 
-    /// The error of the connection, if the program has asked for this node and the node has never answered.
+    /// Returns the connection error if the program has asked for this node and the node has never answered.
     pub fn why_unreached(&self, node: &str) -> Option<String> {
         self.shared.logins.lock().get(node).filter(|logins| !logins.has_answered)?.last_error.clone()
     }
@@ -228,8 +228,8 @@ impl Gateway {
         failed
     }
 
-    /// Closes the gateway and all its connections. Programs that it runs at the nodes are told to end, if the node allows that. So
-    /// call this before you end the program on this side: what that has left at the nodes without waiting for it is not ended.
+    /// Closes the gateway and all its connections. Programs that it runs on the nodes are told to end, if the node allows that. Call this
+    /// before ending the local program. Otherwise, remote programs that it has started without waiting for them are not ended.
     pub async fn close(self) {
         let futures = self.futures.clone();
         drop(self);

@@ -1,4 +1,4 @@
-//! How long the connections of a gateway live.
+//! Controls when the connections of a gateway end.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -17,12 +17,12 @@ pub(super) struct Life {
     why: OnceLock<String>,
     last_use: Mutex<Instant>,
     holds: TaskTracker,
-    /// What a new channel needs, if the gateway works for a task.
+    /// The permit that a new channel must wait for. It is set only if the gateway works for a task.
     pub(super) permit: OnceLock<Permit>,
 }
 
 impl Life {
-    /// It ends when `closing` is cancelled.
+    /// Creates a `Life` that ends when `closing` is cancelled.
     pub(super) fn new(closing: CancellationToken) -> Life {
         let holds = TaskTracker::new();
         holds.close();
@@ -35,7 +35,7 @@ impl Life {
         }
     }
 
-    /// Ends everything. People read `why` in their terminals.
+    /// Ends all channels. Users see `why` in their terminals.
     pub(super) fn end(&self, why: String) {
         let _ = self.why.set(why);
         self.closing.cancel();
@@ -45,7 +45,7 @@ impl Life {
         self.closing.cancelled().await;
     }
 
-    /// Waits until a new channel may be opened. If that is never, the gateway is about to be closed.
+    /// Waits until a new channel may be opened. If that never becomes true, this does not return, and the gateway will soon be closed.
     pub(super) async fn permitted(&self) {
         if let Some(permit) = self.permit.get()
             && !permit.granted().await
@@ -54,7 +54,7 @@ impl Life {
         }
     }
 
-    /// Keeps the channels open at the nodes after the end, until the result is dropped. They pass nothing on in that time.
+    /// Keeps the channels open on the nodes after the end, until the returned token is dropped. They forward nothing during that time.
     pub(super) fn hold(&self) -> TaskTrackerToken {
         self.holds.token()
     }
@@ -68,7 +68,7 @@ impl Life {
         self.why.get().map_or("the gateway was closed", String::as_str)
     }
 
-    /// A channel has passed on data.
+    /// Records that a channel has forwarded data.
     pub(super) fn note_use(&self) {
         *self.last_use.lock() = Instant::now();
     }

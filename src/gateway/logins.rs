@@ -23,9 +23,9 @@ const ERRORS_MAX: usize = 16;
 /// How the logins to a node have gone.
 #[derive(Default)]
 pub(super) struct Logins {
-    /// A node that refuses a login has answered, too.
+    /// Whether the node has ever answered. Refusing a login counts as an answer.
     pub(super) has_answered: bool,
-    /// `None` if the last login has succeeded.
+    /// The error of the last login, or `None` if it succeeded.
     pub(super) last_error: Option<String>,
     /// The texts that clients have received for [`Error::Unreachable`], newest first.
     pub(super) connection_errors: VecDeque<String>,

@@ -22,7 +22,7 @@ const SHARE_AFTER: Duration = Duration::from_secs(1);
 const FULL_PAUSE: Duration = Duration::from_millis(100);
 /// How often to try again if a connection is lost before it could be used.
 const TRIES_MAX: u32 = 3;
-/// How long the last messages of a channel may take.
+/// The timeout for sending the last messages of a channel.
 const END_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A node, and the connections to it. They are closed when this and all channels are dropped.
@@ -30,15 +30,15 @@ pub(super) struct Node {
     pub(super) endpoint: Arc<Endpoint>,
     pool: Pool,
     slots: [ConnectionSlot; CONNECTIONS_MAX],
-    /// How many of the slots are used. Fewer if the server refused a further connection.
+    /// How many of the connection slots may be used. The number is lowered if the server refuses a further connection.
     usable: Mutex<usize>,
-    /// The right to a connection without other channels. Closed if the server refused a further connection.
+    /// Each permit gives a channel a connection of its own. The semaphore is closed if the server refuses a further connection.
     alone: Arc<Semaphore>,
 }
 
 #[derive(Default)]
 struct ConnectionSlot {
-    /// Each channel holds a clone.
+    /// Counts the channels of this connection: each channel holds a clone.
     channels: Arc<()>,
     connection: tokio::sync::Mutex<Option<Connection>>,
 }
@@ -99,7 +99,8 @@ impl Node {
                 Ok(connection) => connection,
                 Err(error) if number == 0 => return Err(error),
                 Err(_) => {
-                    // Some servers limit the logins of a user, or the connections from one address.
+                    // Use only the connections that are already open, because some servers limit the logins of a user or the connections
+                    // from one address.
                     let mut usable = self.usable.lock();
                     *usable = number.min(*usable);
                     self.alone.close();
@@ -120,7 +121,7 @@ impl Node {
                 }
                 Ok(None) => sleep(FULL_PAUSE).await,
                 Err(Error::Unreachable { .. }) if tries < TRIES_MAX => {
-                    // It may not know yet that it was lost.
+                    // The connection is closed explicitly, because it may not have noticed yet that it was lost.
                     connection.close();
                     tries += 1;
                 }
@@ -142,7 +143,7 @@ impl Node {
     }
 
     fn least_used(&self) -> (usize, Arc<()>) {
-        // Locked until the slot is taken, so that two callers get different ones.
+        // The lock is held until the slot is taken, so that two callers get different slots.
         let usable = self.usable.lock();
         let channels = self.slots[..*usable].iter().map(|slot| &slot.channels).enumerate();
         let least = channels.min_by_key(|(_, channels)| Arc::strong_count(channels));
@@ -175,7 +176,7 @@ impl NodeChannel {
 
     async fn end(self, signal: Option<Sig>, ready: impl Future<Output = ()>) {
         let NodeChannel { output, input, _slot, _alone, _connection } = self;
-        // If nobody reads the output, the connection stands still, and nothing more can be sent.
+        // The output is dropped first, because unread output blocks the connection, and nothing more could be sent.
         drop(output);
         ready.await;
         let ending = async {

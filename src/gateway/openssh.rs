@@ -11,7 +11,7 @@ use super::{ANY_USER, Gateway, PATH_VARIABLE, TOKEN_VARIABLE};
 
 /// The file that [`Gateway::write_ssh_config`] writes.
 const CONFIG: &str = "ssh_config";
-/// Finds out whether a call of `ssh` is for a node, and gives it the options for the gateway.
+/// A Python script that finds out whether a call of `ssh` is for a node, and then adds the options for the gateway.
 const HELPER: &str = include_str!("python/rscaler_ssh.py");
 /// Where confined programs can find OpenSSH.
 const DIRECTORIES: [&str; 4] = ["/usr/bin", "/bin", "/usr/local/bin", "/run/current-system/sw/bin"];
@@ -38,12 +38,12 @@ impl Gateway {
             "#!/bin/sh\nexport RSCALER_SSH=1\ncase \"$*\" in *{config}*) exec {ssh} \"$@\";; esac\nexec {python} -IS {helper} ssh {ssh} {network} \"$@\"\n"
         );
         write_with_mode(&directory.join("ssh"), &script, 0o755)?;
-        // For the sandbox's `/etc/ssh/ssh_config`, which has nothing to do if the script above has started the client.
+        // The sandbox's `/etc/ssh/ssh_config` calls this helper. It does nothing if the `ssh` script above has started the client.
         let script = format!(
             "#!/bin/sh\nif [ \"$1\" = has ]; then\n  [ -z \"$RSCALER_SSH\" ] || exit 1\n  set -- has {network} \"$2\" \"$3\"\nfi\nexec {python} -IS {helper} \"$@\"\n"
         );
         write_with_mode(&directory.join("rscaler-ssh"), &script, 0o755)?;
-        // These start `ssh` by its absolute path.
+        // These programs need their own wrappers, because they start `ssh` by its absolute path.
         for name in ["scp", "sftp"] {
             if let Some(program) = find_program(name) {
                 let own = shell_quoted(&directory.join("ssh"));
@@ -72,7 +72,7 @@ impl Gateway {
         let config = self.path.with_file_name(CONFIG);
         let known_hosts = self.path.with_file_name("known_hosts");
         fs::write(&known_hosts, self.known_hosts())?;
-        // It is not this binary, because an upgrade may replace or delete its file while the peer runs.
+        // The connecting program is not this binary, because an upgrade may replace or delete the binary while the peer runs.
         let connect = format!(
             "import os, socket, sys; \
              gateway = socket.socket(socket.AF_UNIX); \

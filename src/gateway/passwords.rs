@@ -16,7 +16,7 @@ use rscaler_ssh::Secret;
 /// Finds the password for sudo on the node with this name.
 pub(crate) type FindPassword = dyn Fn(&str) -> Option<Secret> + Send + Sync;
 
-/// A node that the program may not reach has no password.
+/// Sends the sudo password of a node to the program. It gets no password for a node that it may not reach.
 pub(super) async fn answer(mut stream: BufReader<UnixStream>, shared: &Shared, host: String) {
     let node = (shared.find)(&Address { host, port: None, user: None }).ok();
     let password = node.zip(shared.passwords.get()).and_then(|(node, find)| find(&node));

@@ -1,4 +1,4 @@
-//! Answers an SSH client in the place of a node that it can't reach.
+//! Answers an SSH client on behalf of a node that can't be reached, so that the client shows the reason.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::server::{self, Client, Gone, HostKey, Opening, Target};
 
-/// How long a client may take for everything.
+/// The time limit for the whole exchange with a client.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a client may wait until it runs a program. With `ssh -N` it never does.
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(1);

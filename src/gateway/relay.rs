@@ -98,7 +98,8 @@ pub(super) async fn relay(
     drop(relay);
     match end {
         End::Node | End::Lost => {}
-        // As without a gateway: scripts start a program and leave, without waiting for it.
+        // The channel is closed without ending the program, as it would be without a gateway. Scripts may start a program and disconnect
+        // without waiting for it.
         End::Client | End::Unread | End::Refused(_) => node.close().await,
         End::Gateway => node.terminate(all.life.released()).await,
     }
@@ -170,9 +171,9 @@ impl Relay<'_> {
 
     async fn pass_input(&self, requests: Requests, node: &ChannelWriteHalf<Msg>) -> End {
         let has_started = Notify::new();
-        // Both at once, because a signal must arrive even if the program takes no more data.
+        // Requests and data are forwarded concurrently, because a signal must arrive even if the program takes no more data.
         let passed = tokio::try_join!(self.pass_requests(requests, node, &has_started), async {
-            // The node drops data that arrives before there is a program.
+            // Data waits until the program has started, because the node drops data that arrives earlier.
             has_started.notified().await;
             self.pass_data(node).await
         });
@@ -202,7 +203,7 @@ impl Relay<'_> {
                 has_started.notify_one();
             }
         }
-        // A TCP connection has no requests.
+        // A TCP connection has no requests, so its data may flow at once.
         has_started.notify_one();
         Ok(())
     }

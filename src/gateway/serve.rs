@@ -60,7 +60,7 @@ pub(super) struct Shared {
     pub(super) passwords: OnceLock<Box<FindPassword>>,
     /// The nodes that clients are logged in to, with their names. A node is there twice if its settings have changed meanwhile.
     pub(super) nodes: Mutex<Vec<(String, Weak<Node>)>>,
-    /// By the name of each node that a client has asked for.
+    /// The outcomes of the logins, by the name of each node that a client has asked for.
     pub(super) logins: Mutex<BTreeMap<String, Logins>>,
     pub(super) control: mpsc::Sender<Control>,
     pub(super) places: Arc<Semaphore>,
@@ -76,7 +76,7 @@ impl Shared {
         let unauthenticated = Arc::new(Semaphore::new(UNAUTHENTICATED_MAX));
         let accept = async {
             while let Ok(greeting_permit) = Arc::clone(&unauthenticated).acquire_owned().await {
-                // An error is one of the connection, or there are too many open files.
+                // An error either concerns only this connection, or means that there are too many open files.
                 let Ok((stream, _)) = listener.accept().await else {
                     sleep(Duration::from_millis(100)).await;
                     continue;
@@ -167,7 +167,7 @@ impl Shared {
         Ok(node)
     }
 
-    /// The node that other clients already use, if it has this same endpoint. Otherwise a new one.
+    /// Returns the node that other clients already use, if it has the same endpoint. Otherwise creates a new one.
     fn node_for(&self, name: &str, endpoint: Arc<Endpoint>) -> Arc<Node> {
         let mut nodes = self.nodes.lock();
         nodes.retain(|(_, node)| node.strong_count() > 0);

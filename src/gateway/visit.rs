@@ -33,7 +33,7 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
 /// A visit ends if there was neither input nor output for this long.
 const IDLE_MAX: Duration = Duration::from_secs(60 * 60);
 const IDLE: &str = "closed, because there was no input and no output for an hour";
-/// How long the ends of all channels may take.
+/// The timeout for closing all channels.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long an SSH client may take to leave by itself after its channels have ended.
 const LEAVE_TIMEOUT: Duration = Duration::from_millis(500);
@@ -55,7 +55,7 @@ pub struct Visit {
 /// What a person does in a terminal.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TerminalInput {
-    /// Types this.
+    /// The person has typed these bytes.
     Bytes(Bytes),
     /// The terminal has a new size.
     Size(Size),
@@ -66,7 +66,7 @@ pub enum TerminalInput {
 pub enum TerminalEnd {
     /// The shell ended with this exit code.
     Exited(u32),
-    /// It ended for this reason.
+    /// The terminal ended without an exit code. The text is the reason.
     Broken(String),
 }
 
@@ -249,7 +249,7 @@ async fn type_in(
             }
         };
         if passed.is_err() {
-            // The connection is lost. The other half says so.
+            // The connection is lost. This half just waits, because the half that reads the output reports the loss.
             std::future::pending::<()>().await;
         }
     }

@@ -96,7 +96,7 @@ impl<'a> Follower<'a> {
         Follower { watcher, state: Mutex::default() }
     }
 
-    /// The channel gets a terminal, or its terminal another size.
+    /// Records that the channel has got a terminal, or that its terminal has a new size.
     pub(super) fn resize(&self, size: Size) {
         let mut state = self.state.lock();
         state.terminal = Some(size);

@@ -37,7 +37,7 @@ struct AcceptedKey {
     fingerprint: String,
 }
 
-/// Reads the recorded host keys and remembers the offered key, but records nothing.
+/// A host key store that reads the recorded keys and remembers the offered key, but records nothing.
 struct ReadOnlyKeys {
     record: Arc<dyn HostKeys>,
     accepted: Mutex<Option<AcceptedKey>>,

@@ -22,7 +22,7 @@ pub struct ReplicatedHostKeys {
 }
 
 impl ReplicatedHostKeys {
-    /// Uses the state of `handle`.
+    /// Creates a store that uses the state of `handle`.
     pub fn new(handle: Handle) -> ReplicatedHostKeys {
         ReplicatedHostKeys { handle }
     }
@@ -76,7 +76,7 @@ impl HostKeys for ReplicatedHostKeys {
     async fn identify(&self, host: &HostPath, key: &str) -> Option<Vec<String>> {
         let path = replicated(host);
         let Some(node) = self.handle.read(|state| unidentified_at(state, &path).cloned()) else {
-            // Another connection may have identified the host since this one began.
+            // The recorded keys are read again, because another connection may have identified the host since this one began.
             return Some(self.handle.read(|state| state.host_keys_at(&path))).filter(|keys| !keys.is_empty());
         };
         let command = Command::IdentifyHost { node, path, key: key.to_string() };

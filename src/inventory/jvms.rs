@@ -69,7 +69,7 @@ impl Made {
     }
 }
 
-/// How to log in to a node, and the password for its sudo.
+/// The SSH endpoint of a node, and its sudo password.
 type Login = (Arc<Endpoint>, Option<Secret>);
 
 /// The versions of all objects from which an address was built: (uid, version).
@@ -142,7 +142,7 @@ impl JvmTargets {
         self.handle.read(|state| state.jvm_profile(jvm).is_none_or(|profile| profile.transport.has_jmx()))
     }
 
-    /// Why a JVM can't be read, for people.
+    /// Returns a message for users that says why a JVM can't be read.
     pub fn reason(&self, fault: &Fault) -> String {
         if fault.kind == FaultKind::NoJava && !self.is_java_offered() {
             return "no peer has a Java runtime: install one at a peer (Debian: default-jre-headless), or use transport jolokia"
@@ -185,7 +185,7 @@ impl JvmTargets {
                 if self.made.lock().get(&key).is_some_and(|made| made.has_login(login.as_ref())) {
                     return Ok(address);
                 }
-                // The login of the node has changed.
+                // The cached address is dropped, because the login of the node has changed.
                 self.made.lock().remove(&key);
                 return self.address(node, jvm);
             }

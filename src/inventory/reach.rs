@@ -10,14 +10,14 @@ use rscaler_gateway::{Address, NotFound};
 
 /// Clients send this port if a script names none.
 const USUAL_PORT: u16 = 22;
-/// How many nodes a message names.
+/// A message names at most this many nodes.
 const NAMED_MAX: usize = 5;
 
 /// The nodes that a task may reach: those of its step in all batches, and those on which the person who started its run may
 /// run commands or its job. Runs of webhooks, triggers, schedules and scaling policies may reach all.
 pub struct Reach<'a> {
     task: &'a Task,
-    /// `None` if the run was deleted.
+    /// Who or what started the run. `None` if the run was deleted.
     origin: Option<Origin>,
     step: OnceCell<BTreeSet<Name>>,
 }
@@ -130,7 +130,7 @@ fn ssh_profile_of<'a>(state: &'a State, node: &Name) -> Option<&'a SshProfile> {
     state.ssh_profile(state.node(node)?.ssh_profile.as_ref()?)
 }
 
-/// Without the brackets of an IPv6 address, and without the dot of an absolute name.
+/// Returns the host without the brackets of an IPv6 address, and without the trailing dot of an absolute name.
 fn plain(host: &str) -> &str {
     host.trim_start_matches('[').trim_end_matches([']', '.'])
 }

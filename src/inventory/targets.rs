@@ -62,9 +62,9 @@ type Origin = Vec<(u64, u64)>;
 struct Hop<'a> {
     host: &'a str,
     port: u16,
-    /// The name of `login`.
+    /// The name of the SSH profile in `login`.
     name: Name,
-    /// Who logs in.
+    /// The SSH profile whose user logs in.
     login: &'a SshProfile,
     /// The host's own profile, which gives the default port, the jump host and the policy for host keys.
     profile: &'a SshProfile,
@@ -86,7 +86,7 @@ struct Parts {
 }
 
 impl Targets {
-    /// Reads the state of `handle`.
+    /// Creates a `Targets` that reads the state of `handle`.
     pub fn new(handle: Handle) -> Targets {
         Targets { handle, login: None, made: Mutex::default() }
     }

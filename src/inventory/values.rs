@@ -7,7 +7,7 @@ use rscaler_model::secrets::Keyring;
 use rscaler_model::{Argument, Credential, Kind, Name, Parameter, RunId, Sealed, Secret, Spec, Value};
 use rscaler_state::State;
 
-/// Runs are numbered from 1.
+/// Stands for "no run". No real run has this id, because runs are numbered from 1.
 const NO_RUN: RunId = RunId(0);
 
 /// Why a value can't be read. The text never contains a part of a secret.
@@ -24,7 +24,7 @@ pub enum ValueError {
     Sealed {
         /// The name of the secret.
         name: Name,
-        /// Why it can't be opened.
+        /// Why the secret can't be decrypted.
         detail: String,
     },
     /// This peer can't decrypt a credential that is stored in its own object.
@@ -32,7 +32,7 @@ pub enum ValueError {
     SealedHere {
         /// The path of the object and its field.
         path: String,
-        /// Why it can't be opened.
+        /// Why the credential can't be decrypted.
         detail: String,
     },
     /// The value must be text, but is not UTF-8.
@@ -141,7 +141,7 @@ pub fn bytes(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result
     bytes_in(handle, NO_RUN, value, hide)
 }
 
-/// The same in a run.
+/// Returns the bytes of a value as the steps of `run` get them. A release may have pinned its files to certain versions.
 ///
 /// # Errors
 /// [`ValueError`].
@@ -204,7 +204,7 @@ pub fn text(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<
     text_in(handle, NO_RUN, value, hide)
 }
 
-/// The same in a run.
+/// Returns the text of a value as the steps of `run` get it. A release may have pinned its files to certain versions.
 ///
 /// # Errors
 /// [`ValueError`].

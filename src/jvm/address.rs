@@ -8,7 +8,7 @@ use base64::prelude::BASE64_STANDARD;
 use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{Endpoint, Secret};
 
-/// How to reach a JVM of a node. Callers compare addresses by their location in memory: a changed address is a new `Arc`.
+/// How to reach a JVM of a node. Callers compare addresses by pointer, so a changed address must be a new `Arc`.
 #[derive(Clone, Debug)]
 pub struct Address {
     /// The route to the JVM.
@@ -56,11 +56,11 @@ pub enum Route {
 /// A node whose SSH connection leads to a JVM.
 #[derive(Debug)]
 pub struct SshHost {
-    /// Its name.
+    /// The name of the node.
     pub node: String,
     /// How to log in to it.
     pub endpoint: Arc<Endpoint>,
-    /// The password with which the login becomes root.
+    /// The sudo password with which the login user becomes root.
     pub sudo_password: Option<Secret>,
 }
 

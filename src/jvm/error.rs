@@ -30,7 +30,7 @@ pub enum FaultKind {
 }
 
 impl FaultKind {
-    /// Its name in the answers of the API.
+    /// Returns the name that the API's answers use for this kind.
     pub fn code(self) -> &'static str {
         match self {
             FaultKind::Unreachable => "unreachable",
@@ -74,7 +74,7 @@ impl Fault {
         Fault { kind: self.kind, text: secrets.quote(self.text.as_bytes(), SHOWN_BYTES_MAX) }
     }
 
-    /// The fault of a JVM that is read from its hsperfdata file, if MBeans are wanted.
+    /// The fault for a request for MBeans to a JVM that is read only from its hsperfdata file.
     pub fn no_jmx() -> Fault {
         Fault::new(
             FaultKind::Invalid,

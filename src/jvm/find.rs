@@ -11,7 +11,7 @@ pub enum JavaChoice {
     Any,
     /// The one in this directory.
     Home(PathBuf),
-    /// None, even if there is one.
+    /// No Java runtime is used, even if one is installed.
     None,
 }
 

@@ -31,18 +31,18 @@ use super::target::Target;
 use super::{wire, worker};
 use rscaler_sandbox::Confinement;
 
-/// How many requests can wait for the child, and how many frames for its pipe.
+/// At most this many requests can wait for the child, and at most this many frames for its pipe.
 const ASKS_MAX: usize = 4096;
 const FRAMES_MAX: usize = 4096;
 /// How long Java may take to start.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 /// How much later than the time limit the child may report a timeout. Its own watchdog should act first.
 const GRACE: Duration = Duration::from_secs(2);
-/// If the child owes an answer for this long, or owes this many answers, it is stuck.
+/// The child counts as stuck if an answer is overdue for this long, or if this many answers are overdue.
 const STUCK_AFTER: Duration = Duration::from_secs(5);
 const STUCK_MAX: usize = 32;
-/// A request for a target that does not exist, which a working child answers at once. If it does while other answers are
-/// overdue, only their targets hang.
+/// The id of a probe: a request for a target that does not exist, which a working child answers at once. If the child answers it while
+/// other answers are overdue, only those targets hang, and not the child.
 const PROBE: u64 = 0;
 /// If a child lived for at least this long, a failure does not count as a failed start.
 const SETTLED: Duration = Duration::from_secs(30);
@@ -290,7 +290,7 @@ impl Supervisor {
         }
     }
 
-    /// Makes a new process the child, and starts to read and write its pipes.
+    /// Makes a new process the current child, and starts to read and write its pipes.
     fn watch(&mut self, mut process: Process) -> Result<(), Fault> {
         let (Some(input), Some(output), Some(stderr)) =
             (process.stdin.take(), process.stdout.take(), process.stderr.take())
@@ -425,7 +425,7 @@ fn child_command(program: &Path, libjvm: &Path) -> tokio::process::Command {
     let confinement = Confinement { read: runtime_of(libjvm), ..Confinement::default() };
     let mut command = confinement.command(program, rscaler_sandbox::SELF.as_ref());
     command.arg(super::WORKER_COMMAND).arg(libjvm);
-    // By default glibc creates an arena for each core, which takes more memory than Java's heap.
+    // glibc is limited to two arenas. By default it creates one for each core, which takes more memory than Java's heap.
     command.env("MALLOC_ARENA_MAX", "2").stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     command
 }

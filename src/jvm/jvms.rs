@@ -23,7 +23,7 @@ use super::wire::{self, Browsed, Group, Invocation, MbeanList, Spec, Wanted};
 use rscaler_ssh::Pool;
 use rscaler_ssh::mask::Secrets;
 
-/// How long the first reading waits for others. The readings of a node are due at the same moment.
+/// The first reading waits this long for others to share its request, because the readings of a node are due at the same moment.
 const LINGER: Duration = Duration::from_millis(4);
 /// How long it may take to connect.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -50,11 +50,11 @@ pub struct Reading {
 /// The values that match a name or a pattern, and the errors.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Readings {
-    /// If there are no errors, at least one value.
+    /// The values that were read. There is at least one if there are no errors.
     pub values: Vec<Reading>,
     /// The first error of an MBean without a value, and the number of such errors.
     pub faults: Option<(Fault, usize)>,
-    /// How many more MBeans match than were read.
+    /// The number of matching MBeans that were not read.
     pub beyond: u32,
 }
 
@@ -80,9 +80,9 @@ enum Line {
     Java {
         java: Java,
         target: Arc<Target>,
-        /// For requests of users, which may take long. It has its own connection.
+        /// A separate connection for the requests of users, which may take long.
         aside: Arc<Target>,
-        /// For counters that read many MBeans, which must neither delay the others nor wait for users.
+        /// A separate connection for counters that read many MBeans. They must neither delay other counters nor wait for users.
         bulk: Arc<Target>,
         _way: Option<Arc<Way>>,
     },
@@ -115,7 +115,7 @@ impl Jvms {
         Jvms { java, tunnels: Tunnels::new(pool.clone()), pool, known: Mutex::default(), browsing }
     }
 
-    /// Shares only Java with `self`, so that a test neither uses nor disturbs the connections of counters.
+    /// Creates a `Jvms` that shares only the Java child with `self`, so that a test neither uses nor disturbs the connections of counters.
     pub fn apart(&self, pool: Pool) -> Jvms {
         Jvms::new(self.java.clone(), pool)
     }
@@ -524,7 +524,7 @@ fn hand_out(
                 }
             }
         };
-        // Fails if the caller no longer waits.
+        // An error is ignored. It means that the caller no longer waits.
         let _ = item.answer.send(result);
     }
 }

@@ -35,7 +35,7 @@ impl Target {
         Target { id: NEXT.fetch_add(1, Ordering::Relaxed), spec, hangs: Mutex::default() }
     }
 
-    /// Called if the child had to be killed because of this JVM.
+    /// Records that the child had to be killed because of this JVM.
     pub(super) fn hung(&self, now: Instant) {
         let mut hangs = self.hangs.lock();
         if hangs.until.is_some_and(|until| now > until + EXCLUSION_MAX) {
@@ -46,7 +46,7 @@ impl Target {
     }
 
     /// # Errors
-    /// If the JVM is excluded now.
+    /// The JVM is currently excluded, because it made the child hang.
     pub(super) fn check(&self, now: Instant) -> Result<(), Fault> {
         match self.hangs.lock().until {
             Some(until) if now < until => {

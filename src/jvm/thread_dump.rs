@@ -12,18 +12,18 @@ const OPERATION: (&str, &str) = ("rscaler:type=Threads", "dump");
 pub(super) const PAUSE: Duration = Duration::from_secs(1);
 /// How many deadlocked threads, and how many busy ones, get a line at the top.
 const NAMED_MAX: usize = 3;
-/// The share of a processor from which a thread is busy, in percent.
+/// A thread counts as busy if it uses at least this percentage of one processor.
 const BUSY_MIN: u32 = 5;
-/// How the JVM's own report begins. It follows the threads.
+/// The beginning of the JVM's own deadlock report, which follows the threads in a dump.
 const DEADLOCK: &str = "\nFound one Java-level deadlock:";
-/// How a dump begins that only has the CPU times of the threads.
+/// The prefix of a dump that has only the CPU times of the threads.
 const NO_STACKS: &str = "No stacks: ";
 
 pub(super) fn is_asked_by(invocation: &Invocation) -> bool {
     (invocation.mbean.as_str(), invocation.operation.as_str()) == OPERATION && invocation.args.is_empty()
 }
 
-/// What `jcmd PID Thread.print` does, over JMX. The option keeps the JVM from searching its whole heap for locks.
+/// Builds the JMX call that does what `jcmd PID Thread.print` does. Its option keeps the JVM from searching its whole heap for locks.
 pub(super) fn over_jmx() -> Invocation {
     Invocation {
         mbean: "com.sun.management:type=DiagnosticCommand".to_string(),
@@ -58,7 +58,7 @@ impl<'a> Thread<'a> {
     }
 
     fn cpu_ms(&self) -> Option<f64> {
-        // The JVM writes the decimal mark of its locale.
+        // A comma is accepted too, because the JVM writes the decimal mark of its locale.
         self.field("cpu=")?.strip_suffix("ms")?.replace(',', ".").parse().ok()
     }
 
@@ -66,12 +66,12 @@ impl<'a> Thread<'a> {
         self.text.lines().find_map(|line| line.trim_start().strip_prefix(beginning))
     }
 
-    /// `None` for the JVM's own threads, such as those that collect garbage.
+    /// Returns the thread's state. The JVM's own threads, such as those that collect garbage, have none.
     fn state(&self) -> Option<&'a str> {
         self.after("java.lang.Thread.State: ")?.split(' ').next()
     }
 
-    /// A thread that waits for a socket is `RUNNABLE` too, but in a native method.
+    /// Whether the thread is running Java code. A thread that waits for a socket is `RUNNABLE` too, but it is in a native method.
     fn runs_java(&self) -> bool {
         self.state() == Some("RUNNABLE")
             && self.after("at ").is_some_and(|frame| !frame.ends_with("Native Method)"))
@@ -115,7 +115,7 @@ fn deadlocked(report: &str) -> Vec<(&str, &str)> {
     pairs
 }
 
-/// `earlier` is another dump, and how much older it is.
+/// Orders `dump` with the most important threads first. `earlier` is a previous dump, with the time between the two.
 pub(super) fn ordered(dump: &str, earlier: Option<(&str, Duration)>) -> String {
     let mut threads = Vec::from_iter(Thread::all(dump));
     if let Some((earlier, age)) = earlier {

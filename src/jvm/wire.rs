@@ -35,7 +35,7 @@ pub(super) struct Spec<'a> {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Wanted {
     pub(super) attribute: String,
-    /// Empty for the whole attribute.
+    /// The key of the wanted part. It is empty for the whole attribute.
     pub(super) key: String,
 }
 
@@ -53,7 +53,7 @@ pub(super) type GroupAnswer = Result<(u32, Vec<Instance>), Fault>;
 pub struct Invocation {
     /// An object name, such as `java.lang:type=Memory`.
     pub mbean: String,
-    /// Without arguments, such as `gc`.
+    /// The name of the operation without its arguments, such as `gc`.
     pub operation: String,
     /// The arguments as text.
     pub args: Vec<String>,
@@ -68,7 +68,7 @@ pub struct MbeanList {
     pub pattern: String,
     /// The maximum number of MBeans.
     pub limit: u32,
-    /// Only names after this one. Empty for all.
+    /// Only names that sort after this one are listed. If it is empty, the list starts at the beginning.
     pub after: String,
     /// Whether to read the attributes.
     pub values: bool,
@@ -129,7 +129,7 @@ impl Spec<'_> {
     }
 }
 
-/// `limit` is the time for the whole request.
+/// Encodes a request that reads `groups`. `limit` is the time for the whole request.
 pub(super) fn read(groups: &[Group], limit: Duration) -> Vec<u8> {
     let mut out = Writer(vec![READ]);
     out.limit(limit);
@@ -300,12 +300,12 @@ pub(super) fn text(answer: &[u8]) -> Result<String, Fault> {
     Reader(answer).text().ok_or_else(damaged)
 }
 
-/// What [`scrape`] asked for.
+/// Decodes the answer to a request from [`scrape`].
 pub(super) fn scraped(answer: &[u8]) -> Result<Answer, Fault> {
     Reader(answer).scraped().ok_or_else(damaged)
 }
 
-/// The values that `groups` asked for.
+/// Decodes the answer to a request that reads `groups`.
 pub(super) fn values(answer: &[u8], groups: &[Group]) -> Result<Vec<GroupAnswer>, Fault> {
     let mut reader = Reader(answer);
     groups.iter().map(|(_, wanted)| reader.group(wanted.len()).ok_or_else(damaged)).collect()

@@ -28,7 +28,7 @@ pub(super) struct Running {
 #[derive(Default)]
 pub(super) struct Work {
     pub(super) waiting: VecDeque<Job>,
-    /// Keyed by request id.
+    /// The running requests, by request id.
     pub(super) running: HashMap<u64, Running>,
     busy: HashSet<u64>,
     /// Targets whose last answer came too late.

@@ -52,9 +52,9 @@ struct Worker {
     vm: JavaVM,
     class: Global<JClass<'static>>,
     shared: Mutex<Shared>,
-    /// A request waits, or a target is free again.
+    /// Signals that a request is waiting, or that a target is free again.
     ready: Condvar,
-    /// A request has arrived after a pause.
+    /// Signals that a request has arrived after an idle period.
     began: Condvar,
     out: Mutex<File>,
 }
@@ -71,7 +71,7 @@ pub fn run(libjvm: &Path) -> ExitCode {
 }
 
 fn serve(libjvm: &Path) -> anyhow::Result<()> {
-    // Only for tools such as `ps`, so errors are ignored.
+    // The thread's name matters only to tools such as `ps`, so errors are ignored.
     let _ = rustix::thread::set_name(c"rscaler-jvm");
     // The memory contains passwords. Other processes of the same user must not read it.
     let hidden = rustix::process::set_dumpable_behavior(rustix::process::DumpableBehavior::NotDumpable);
@@ -115,7 +115,7 @@ fn spawn(name: &str, body: impl FnOnce() + Send + 'static) -> std::io::Result<()
 
 /// The options for Java.
 const OPTIONS: &[&str] = &[
-    // Little memory, and constant speed. The full compiler would take 40 MB more and is no faster here.
+    // These options keep the memory small and the speed constant. The full compiler would take 40 MB more and is no faster here.
     "-Xms8m",
     "-Xmx96m",
     "-Xss512k",
@@ -135,7 +135,7 @@ const OPTIONS: &[&str] = &[
     // rest. Java must not exit when memory runs out: then nobody would know which JVM's answer was too large, and it would
     // be requested again.
     "-Djdk.serialFilter=maxarray=1048576;maxdepth=200;maxrefs=1000000",
-    // The last of three time limits. Those of each request are shorter.
+    // These timeouts are the last of three time limits. The limits of each request are shorter.
     "-Dsun.rmi.transport.tcp.handshakeTimeout=10000",
     "-Dsun.rmi.transport.tcp.responseTimeout=90000000",
     // Keep connections open between readings, even if the interval is long.

@@ -13,15 +13,15 @@ const STEP: Duration = Duration::from_millis(500);
 const LATE: Duration = Duration::from_secs(1);
 /// The longest time that it takes after a stall to read what has arrived.
 const CATCH_UP_MAX: Duration = Duration::from_secs(3);
-/// Timers are this late without a stall.
+/// A timer may be this late even without a stall.
 const JITTER: Duration = Duration::from_millis(30);
 
-/// The time of a [`timeout`] is over.
+/// The error of a [`timeout`] whose time is over.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Elapsed;
 
-/// How much longer to wait for an answer, if a timer that was set to `deadline` is due now. `None` if it is on time. A timer that
-/// is a little late may have fallen into the end of a long stall.
+/// Returns how much longer to wait for an answer, now that a timer for `deadline` has fired. Returns `None` if the timer is on time. Even
+/// a small delay counts, because the deadline may have fallen near the end of a long stall.
 pub fn catch_up(deadline: Instant) -> Option<Duration> {
     let late = deadline.elapsed();
     (late > JITTER).then(|| (late * 10).min(CATCH_UP_MAX))
@@ -48,9 +48,10 @@ pub async fn sleep_until(deadline: Instant) {
     }
 }
 
-/// Like [`tokio::time::timeout`].
+/// Works like [`tokio::time::timeout`], but does not count the time in which this process stood still.
 pub fn timeout<F: Future>(duration: Duration, future: F) -> impl Future<Output = Result<F::Output, Elapsed>> {
-    // Logins nest several of these, and a build without optimisation would copy each large future to the stack more than once.
+    // The future is boxed, because logins nest several timeouts, and a build without optimisation would copy each large future to the
+    // stack more than once.
     let future = Box::pin(future);
     async move {
         tokio::select! {

@@ -19,7 +19,7 @@ use tokio::sync::watch;
 /// (`rscaler_scheduler::tick`) and for clocks that run at different speeds.
 pub(crate) const MARGIN_PERCENT: u32 = 20;
 
-/// How often an effect checks the lease while it waits for it.
+/// While an action waits for the lease, it checks the lease at this interval.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A time on a clock that also advances while the machine is suspended or the process is stopped.
@@ -68,7 +68,7 @@ pub fn usable(ttl: Duration) -> Duration {
 /// A source of the current time: [`Moment::now`], or a simulated clock.
 pub(crate) type Clock = fn() -> Moment;
 
-/// The side of the lease that is renewed. There is one per peer.
+/// The handle through which the session loop renews the lease. There is one per peer.
 pub struct Keeper {
     clock: Clock,
     session: watch::Sender<Option<u64>>,
@@ -197,7 +197,8 @@ pub struct Permit {
 impl Permit {
     /// Waits until the lease is valid. False if it never will be, because the tenure is over. Cancel safe.
     pub async fn granted(&self) -> bool {
-        // The lease runs out by the clock, without a message, and may be renewed before its keeper has noticed that.
+        // This polls, because the lease expires by the clock without a message, and may be renewed before its keeper has noticed the
+        // expiry.
         while !self.lease.holds(self.session) {
             if self.is_over() {
                 return false;

@@ -155,7 +155,8 @@ impl Round<'_> {
         }
     }
 
-    /// A row with a history is refused while a peer of 0.4.0 is a member. The round then goes on without storing the history.
+    /// Stores what the plan is about to change. A row with a history is refused while a peer of 0.4.0 is a member; the round then goes on
+    /// without storing the history.
     async fn store(&self, plan: &Plan, before: &Withdrawals) -> Result<(), SubmitError> {
         let stored = self.store_row(plan.withdrawals.clone(), plan, before).await;
         if stored.is_ok() || plan.withdrawals.history == before.history {

@@ -41,7 +41,7 @@ impl Profiles {
         Profiles { handle, control_plane, owner_ids: State::machine_owners, open: Mutex::default() }
     }
 
-    /// The same profiles, for the instances of other owners.
+    /// Returns a `Profiles` for the same profiles, whose providers see the instances of other owners.
     pub(crate) fn with_owners(&self, owner_ids: OwnerIds) -> Profiles {
         Profiles { owner_ids, ..Profiles::new(self.handle.clone(), self.control_plane.clone()) }
     }
@@ -84,7 +84,7 @@ impl Profiles {
         Ok(findings)
     }
 
-    /// As [`Profiles::open`], with the functions that only EC2 has.
+    /// Works like [`Profiles::open`], but returns the concrete type, which has the functions that only EC2 offers.
     ///
     /// # Errors
     /// As for [`Profiles::open`].
@@ -155,7 +155,8 @@ fn cluster_use(state: &State, profile: &Name) -> ClusterUse {
             used.instances.extend(imported.into_iter().map(str::to_string));
         }
     }
-    // An instance must be able to return after its cluster has lost the entry.
+    // The groups of withdrawn instances count too, because an instance must be able to return after its cluster has stopped naming the
+    // group.
     let withdrawn = target_groups::withdrawals(state, profile).instances;
     for withdrawal in withdrawn.into_values() {
         used.scaling_groups.extend(withdrawal.standby_in);

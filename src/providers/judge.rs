@@ -14,7 +14,7 @@ use rscaler_cloud::survey::{Health, MachineStatus};
 #[derive(Clone, Default)]
 pub(super) struct StoredMachine {
     pub(super) hostname: String,
-    /// See [`follows_list`].
+    /// Whether the host takes any address that the script `list` prints. See [`follows_list`].
     pub(super) follows_list: bool,
     pub(super) is_impaired: bool,
     pub(super) is_unhealthy: bool,
@@ -29,7 +29,7 @@ pub(super) struct FailureMemory {
 }
 
 impl FailureMemory {
-    /// The reports, each with its reason.
+    /// Returns what to report about the machine. Each report comes with its reason.
     pub(super) fn judge(
         &mut self,
         stored: &StoredMachine,
@@ -99,7 +99,7 @@ pub(super) fn follows_list(state: &State, node: &Name, source: &MachineSource) -
 /// has any other address keeps it, since a person may have given it.
 pub(super) fn is_ephemeral_address(hostname: &str) -> bool {
     match hostname.parse() {
-        // 100.64.0.0/10 is for networks of providers, and VPNs use it too.
+        // Addresses in 100.64.0.0/10 are not public: that range is for providers' networks, and VPNs use it too.
         Ok(IpAddr::V4(ip)) => {
             !ip.is_private() && !ip.is_loopback() && !matches!(ip.octets(), [100, 64..128, ..])
         }

@@ -12,7 +12,7 @@ use rscaler_cloud::{InstanceState, Provider, ProviderError};
 use rscaler_inventory::{Targets, ValueError};
 use rscaler_ssh::Pool;
 
-/// Finds the ids that mark the machines in question, given the id of this control plane.
+/// A function that returns the owner ids whose machines are wanted, given the id of this control plane.
 pub(crate) type OwnerIds = fn(&rscaler_state::State, &str) -> Vec<String>;
 
 /// Why this peer can't use a provider, or got no result from it.
@@ -67,7 +67,7 @@ impl Providers {
         }
     }
 
-    /// The same providers, for listing the machines of the control plane that was backed up.
+    /// Returns a copy of these providers that lists the machines of the control plane from which the backup was made.
     pub(super) fn of_original(&self) -> Providers {
         let owner_ids = rscaler_state::ownership::inquired_owners;
         Providers {
@@ -110,7 +110,7 @@ impl Providers {
         instances.into_iter().map(|instance| instance.map_err(|error| error.to_string())).collect()
     }
 
-    /// As [`Providers::instances`], but an instance that can't become a node does not let the whole list fail.
+    /// Works like [`Providers::instances`], but an instance that can't become a node does not make the whole list fail.
     pub(super) async fn tagged(
         &self,
         profile: &Name,
@@ -138,7 +138,7 @@ impl Providers {
         no_ec2((profile, ids))
     }
 
-    /// Those of the instances that are in the warm pool of an Auto Scaling group.
+    /// Returns which of these instances are in the warm pool of an Auto Scaling group.
     ///
     /// # Errors
     /// Why this peer can't ask.

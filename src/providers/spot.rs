@@ -82,7 +82,8 @@ fn spot_machines(state: &State) -> BTreeMap<MachineSource, Nodes> {
         else {
             continue;
         };
-        // Earlier releases did not note it, and a launch template can ask for spot by itself.
+        // The stored choice alone does not show whether this is a spot machine: earlier releases did not store it, and a launch template
+        // can ask for spot by itself.
         let choice = state.machine_facts(node).and_then(|facts| facts.choice.as_ref());
         let was_asked_for = choice.map_or_else(
             || state.profile_of(machine).is_some_and(|profile| profile.spot),

@@ -42,7 +42,7 @@ struct Serving {
     node: Name,
     stored: StoredMachine,
     is_reached: bool,
-    /// Whether a peer has got no answer at all from it, and none has got one since.
+    /// Whether a peer has got no answer at all from the machine, and no peer has got one since.
     is_silent: bool,
     /// Why its provider could not be asked at the last sweep. Empty if it could.
     last_failure: String,

@@ -1,4 +1,4 @@
-//! The home and the temporary directory of a script. Only it can use them, and they end with it.
+//! The home and the temporary directory of a script. Only that script can use them, and they are deleted when it ends.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -8,7 +8,7 @@ use super::{Level, User};
 
 /// The home of a script that has its own mounts.
 pub(super) const HOME: &str = "/home/script";
-/// What such a script gets as empty file systems in memory.
+/// A script with its own mounts gets these directories as empty in-memory file systems.
 pub(super) const IN_MEMORY: [&str; 4] = ["/tmp", "/var/tmp", "/dev/shm", HOME];
 
 pub(super) enum Home {
@@ -22,13 +22,13 @@ impl Home {
         if level == Level::Namespaces {
             return Ok(Home::Mounted);
         }
-        // With this name, a peer that starts deletes it if this process was killed.
+        // The name contains the process id, so that the next peer that starts deletes the directory if this process was killed.
         let prefix = format!("rscaler-{}-", std::process::id());
         let directory = tempfile::Builder::new().prefix(&prefix).tempdir()?.keep();
         for path in [directory.join("home"), directory.join("tmp"), directory.clone()] {
             fs::create_dir_all(&path)?;
             fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
-            // If this fails, so does the change of the user, which then says why.
+            // An error is ignored here. Changing the user then fails too, and reports why.
             let _ = std::os::unix::fs::lchown(&path, user.id(), user.id());
         }
         Ok(Home::Below(directory))
@@ -42,7 +42,7 @@ impl Home {
         }
     }
 
-    /// The variables that lead to them.
+    /// Returns the environment variables that point to these directories.
     pub(super) fn variables(&self) -> Vec<(&'static str, PathBuf)> {
         match self {
             Home::Mounted => {

@@ -3,7 +3,7 @@
 /// Kills all processes with this environment variable, given as `NAME=VALUE`. Children inherit it from a program that was started
 /// with it. The processes are found in `/proc`, so this does nothing on systems without it.
 pub fn kill(variable: &[u8]) {
-    // A process that forks at this moment may be missed, but not three times.
+    // The search runs three times, because one pass may miss a process that forks at that moment.
     for _ in 0..3 {
         if kill_once(variable) == 0 {
             return;
@@ -18,10 +18,11 @@ fn kill_once(variable: &[u8]) -> usize {
 
     use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 
-    /// In the middle of `exec`, a process shows neither an environment nor arguments, so this waits for up to a second.
+    /// Reads the environment of a process. It waits for up to a second, because in the middle of `exec` a process shows neither an
+    /// environment nor arguments.
     fn environment_of(proc: &Path) -> Option<Vec<u8>> {
         let read = |file| fs::read(proc.join(file)).ok().filter(|content| !content.is_empty());
-        // Zombies and the kernel's threads show neither for good, but they have no program.
+        // Zombies and kernel threads never show an environment or arguments. Unlike a process in `exec`, they have no executable.
         let is_in_exec = || proc.join("exe").read_link().is_ok() && read("cmdline").is_none();
         read("environ").or_else(|| {
             for _ in 0..200 {

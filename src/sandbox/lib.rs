@@ -83,7 +83,7 @@ const SYSTEM: [&str; 10] = [
     "/dev/urandom",
     "/dev/zero",
 ];
-/// What a program can read about the running machine, unless it has mounts of its own.
+/// The paths with information about the running machine that a program can read, unless it has mounts of its own.
 const MACHINE: [&str; 5] = [
     // The target of the symbolic link `/etc/resolv.conf`.
     "/run/systemd/resolve",
@@ -153,7 +153,7 @@ impl Confinement {
         command.into()
     }
 
-    /// The command without the program.
+    /// Builds the command line of the confinement, without the program to run.
     fn runner(&self, runner: &Path) -> std::process::Command {
         let mut command = std::process::Command::new(runner);
         command.arg(COMMAND).env_clear().current_dir("/");
@@ -225,18 +225,18 @@ fn change_user(id: u32) -> io::Result<()> {
     Ok(set_thread_res_uid(user, user, user)?)
 }
 
-/// Lowers a limit for good.
+/// Lowers a resource limit permanently.
 fn limit(resource: Resource, most: u64) -> io::Result<()> {
     let most = getrlimit(resource).maximum.unwrap_or(u64::MAX).min(most);
     Ok(setrlimit(resource, Rlimit { current: Some(most), maximum: Some(most) })?)
 }
 
-/// Adds to an error what was tried.
+/// Returns a function that adds `what`, the attempted operation, to an error.
 fn failed(what: impl std::fmt::Display) -> impl FnOnce(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("{what}: {error}"))
 }
 
-/// The result of a function of the C library.
+/// Converts the return value of a C library function to a `Result`.
 fn checked(result: impl Into<i64>) -> io::Result<()> {
     if result.into() < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
@@ -254,7 +254,7 @@ pub fn is_supported() -> bool {
     rules.handle_access(AccessFs::from_all(ABI::V1)).and_then(Ruleset::create).is_ok()
 }
 
-/// Runs `command` confined: as a script if it has a `level`, and else in the place of this process.
+/// Runs `command` confined. With a `level` it runs as a script; otherwise it replaces this process.
 pub fn run(
     confinement: &Confinement,
     level: Option<Level>,

@@ -11,14 +11,14 @@ use std::time::{Duration, Instant};
 use rscaler_util::memory::{self, kilobytes};
 use rustix::fs::statvfs;
 
-/// The disk space of a script if the settings name none.
+/// The disk space that a script may use if the settings give no limit.
 const DISK_BYTES: u64 = 8 << 30;
 /// If less than this is free, a script's files are limited to [`SMALL_BYTES`], because the peer itself needs the space.
 const FREE_BYTES_MIN: u64 = 1 << 30;
 const SMALL_BYTES: u64 = 64 << 20;
 /// Files are counted at least this often. In between, the free space of their disk tells whether they can have grown too much.
 const COUNT_EVERY: Duration = Duration::from_secs(10);
-/// What an empty file counts for, so that their number has a limit, too.
+/// Even an empty file counts as this many bytes, so that the number of files is limited too.
 const FILE_BYTES_MIN: u64 = 4096;
 
 /// The limits of one script with all its processes, in bytes.
@@ -184,7 +184,7 @@ fn size_of_unnamed(processes: &[PathBuf], count: impl Fn(&Path, &fs::Metadata) -
     unnamed.collect::<BTreeMap<_, _>>().values().sum()
 }
 
-/// The disk space of all that is below some directories. Stops counting when the sum is above `most`.
+/// Returns the disk space of everything below these directories. Stops counting when the sum is above `most`.
 pub fn size_of_files(mut directories: Vec<PathBuf>, most: u64) -> u64 {
     let mut bytes = 0;
     while let Some(directory) = directories.pop() {
@@ -232,8 +232,8 @@ fn resident_bytes(process: &Path) -> u64 {
     pages().unwrap_or(0) * rustix::param::page_size() as u64
 }
 
-/// The memory of a process, in which it has only its share of the pages that others have, too. This is slow to read. If it can't
-/// be read, all resident pages count.
+/// Returns the memory of a process, counting only its share of the pages that it shares with others. This is slow to read. If it can't be
+/// read, all resident pages count.
 fn exact_bytes(process: &Path) -> u64 {
     kilobytes(&process.join("smaps_rollup"), "Pss:").unwrap_or_else(|| resident_bytes(process))
 }

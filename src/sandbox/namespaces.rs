@@ -27,12 +27,12 @@ Match exec \"command -v rscaler-ssh && rscaler-ssh has %h %p\"
   UserKnownHostsFile /dev/null
   StrictHostKeyChecking accept-new
 ";
-/// Where the new root is put together: a directory that every system has, and from which a script gets nothing.
+/// The directory in which the new root is assembled. Every system has it, and a script gets nothing from it.
 const NEW_ROOT: &str = "/sys";
 const LINKS: [(&str, &str); 4] =
     [("/dev/fd", "/proc/self/fd"), ("/dev/stdin", "fd/0"), ("/dev/stdout", "fd/1"), ("/dev/stderr", "fd/2")];
 
-/// Creates all namespaces but the one for mounts. The next child of this process is their process 1.
+/// Creates all namespaces except the mount namespace. The next child of this process becomes process 1 in them.
 pub(super) fn create(confinement: &Confinement) -> io::Result<()> {
     if !geteuid().is_root() {
         let user = geteuid().as_raw();
@@ -46,8 +46,8 @@ pub(super) fn create(confinement: &Confinement) -> io::Result<()> {
     unshare(libc::CLONE_NEWPID | libc::CLONE_NEWIPC | network)
 }
 
-/// Gives this process, which is process 1, mounts of its own. All files keep their paths. `/tmp` and the like take
-/// `tmp_bytes` each.
+/// Gives this process, which is process 1, mounts of its own. All files keep their paths. Each in-memory file system, such as `/tmp`, may
+/// hold `tmp_bytes`.
 pub(super) fn change_root(
     confinement: &Confinement,
     user: User,
@@ -65,13 +65,13 @@ pub(super) fn change_root(
     for (link, target) in LINKS {
         symlink(target, inside(link))?;
     }
-    // OpenSSH, Ansible and Fabric look up the name of their user.
+    // The script's user needs a name, because OpenSSH, Ansible and Fabric look it up.
     let (user, group) = user.id().map_or((geteuid().as_raw(), getegid().as_raw()), |id| (id, id));
     let users = format!("root:x:0:0::/root:/bin/sh\nrscaler:x:{user}:{group}::{HOME}:/bin/sh\n");
     fs::write(inside("/etc/passwd"), users)?;
     fs::write(inside("/etc/group"), format!("root:x:0:\nrscaler:x:{group}:\n"))?;
     fs::write(inside(super::SSH_CONFIG), SYSTEM_SSH_CONFIG)?;
-    // These come first, because what the script is given may be below them.
+    // The in-memory file systems are mounted first, because the paths that the script is given may be below them.
     for path in IN_MEMORY {
         let owner =
             if path == HOME { format!("mode=700,uid={user},gid={group}") } else { "mode=1777".to_string() };
@@ -113,7 +113,7 @@ pub(super) fn change_root(
     env::set_current_dir(directory)
 }
 
-/// Makes an existing path work in the new root, with the symbolic links on its way. A file that is there already stays.
+/// Makes an existing path available in the new root, together with the symbolic links that lead to it. A file that is there already stays.
 fn expose(path: &Path) -> io::Result<()> {
     let mut walked = PathBuf::new();
     let mut rest = path.components();
@@ -155,7 +155,7 @@ fn unshare(namespaces: libc::c_int) -> io::Result<()> {
     checked(unsafe { libc::unshare(namespaces) })
 }
 
-/// `source` is a path to bind, or the type of a new file system.
+/// Mounts `source` at `target`. `source` is a path to bind, or the type of a new file system.
 fn mount(source: &CStr, target: &Path, flags: libc::c_ulong) -> io::Result<()> {
     mount_with(source, target, flags, c"")
 }

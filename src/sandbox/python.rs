@@ -20,7 +20,7 @@ use tokio::time::timeout;
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 /// How many bytes of an error message of pip are shown.
 const QUOTED_BYTES_MAX: usize = 600;
-/// Interpreters that confined programs can read. One in a home directory may be unreadable for them.
+/// The system's interpreters, which confined programs can read. An interpreter in a home directory may be unreadable for them.
 const INTERPRETERS: [&str; 2] = ["/usr/bin/python3", "/usr/local/bin/python3"];
 
 /// Prints [`Facts`].
@@ -33,7 +33,8 @@ print(json.dumps({
     'prefixes': sorted({sys.prefix, sys.exec_prefix, sys.base_prefix, sys.base_exec_prefix}),
     'packages': [name.split('-')[0].lower() for name in names if name.endswith(('.dist-info', '.egg-info'))],
 }))";
-/// What an interpreter needs below its prefixes. A prefix such as `/opt/rscaler` may also contain the peer's data.
+/// The entries that an interpreter needs below its prefixes. The whole prefix is not exposed, because one such as `/opt/rscaler` may also
+/// contain the peer's data.
 const IN_PREFIX: [&str; 4] = ["bin", "lib", "lib64", "pyvenv.cfg"];
 
 /// Why an interpreter can't be used, or an environment can't be prepared.
@@ -78,12 +79,12 @@ pub enum ProgramError {
 /// Which Python interpreter to use.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum PythonChoice {
-    /// The system's, or else the first `python3` on the path.
+    /// Use the system's interpreter, or else the first `python3` on the path.
     #[default]
     Any,
     /// This interpreter.
     Program(PathBuf),
-    /// None, even if there is one.
+    /// Use no interpreter, even if one is installed.
     None,
 }
 
@@ -185,7 +186,7 @@ impl Python {
         Ok(self.facts().await?.version)
     }
 
-    /// Whether it has what it needs to provide Fabric or Ansible: one of them, or the modules that install them.
+    /// Whether the interpreter can provide Fabric or Ansible. It needs either one of them, or the modules that install them.
     pub async fn can_prepare_environments(&self) -> bool {
         let has_own_tool = self.is_named && self.facts().await.is_ok_and(Facts::has_fabric_or_ansible);
         has_own_tool || run(Command::new(&self.program).args(["-Ic", "import ensurepip, venv"])).await.is_ok()
@@ -211,7 +212,7 @@ pub struct Environment {
     pub package: Option<&'static str>,
     /// Modules of rscaler: path and content.
     pub modules: &'static [(&'static str, &'static str)],
-    /// Only one task prepares it.
+    /// This lock makes sure that only one task at a time prepares the environment.
     pub preparing: Mutex<()>,
 }
 
@@ -222,7 +223,8 @@ impl Environment {
     /// # Errors
     /// The interpreter does not work, the cache can't be written, or the packages can't be installed.
     pub async fn prepare(&self, python: &Python, note: impl FnOnce(&str)) -> Result<PathBuf, PythonError> {
-        // An environment links to the path that it was made with. Other names of the interpreter share it.
+        // The path is made canonical, because an environment links to the path that it was made with. So all names of the interpreter
+        // share one environment.
         let python = &python.facts().await?.executable.canonicalize()?;
         let _guard = self.preparing.lock().await;
         let home = home()?;
@@ -264,12 +266,12 @@ impl Environment {
         });
         written.map_err(|error| PythonError::Unwritable { directory: directory.into(), error })?;
         if self.requirements.is_empty() {
-            // Confined programs can't store the compiled modules themselves.
+            // The modules are compiled now, because confined programs can't store the compiled files themselves.
             run(Command::new(python).args(["-m", "compileall", "-q"]).arg(directory)).await?;
         } else {
             self.install_packages(python, directory).await?;
         }
-        // Confined programs have another user.
+        // Everybody may read the files, because confined programs run as another user.
         run(Command::new("chmod").args(["-R", "a+rX"]).arg(directory)).await?;
         Ok(())
     }
@@ -280,7 +282,7 @@ impl Environment {
             .map_err(|error| PythonError::NoVenv { program: python.into(), error })?;
         let requirements = directory.join("requirements.txt");
         std::fs::write(&requirements, self.requirements)?;
-        // Only wheels: the source of a package would run code to be installed.
+        // Only wheels are installed, because installing a source package would run its code.
         let mut pip = Command::new(interpreter(directory));
         pip.args(["-m", "pip", "install", "--quiet", "--no-input", "--disable-pip-version-check"]);
         pip.args(["--require-hashes", "--only-binary", ":all:", "--requirement"]).arg(&requirements);
@@ -288,7 +290,7 @@ impl Environment {
     }
 }
 
-/// Prepares an environment for its move. pip writes the interpreter's path into each program that it installs.
+/// Rewrites the paths in an environment before it is moved, because pip writes the interpreter's path into each program that it installs.
 fn relocate(from: &Path, to: &Path) -> io::Result<()> {
     for entry in std::fs::read_dir(from.join("bin")).into_iter().flatten() {
         let path = entry?.path();

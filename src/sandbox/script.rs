@@ -39,14 +39,14 @@ struct Settings {
     is_exposed: bool,
 }
 
-/// Takes over the settings of the peer, for all scripts of this process.
+/// Applies the peer's settings to all scripts of this process.
 pub fn configure(data_dir: &Path, allow_unconfined: bool, limits: Limits) {
     SETTINGS.get_or_init(|| Settings { limits, allow_unconfined, is_exposed: is_exposed(data_dir) });
     if let Err(error) = tempfile::tempdir() {
         match other_temporary_directory(data_dir) {
             Ok(directory) => {
                 warn!(%error, directory = %directory.display(), "the temporary directory can't be written, so this peer uses another");
-                // It fails only if this function was called before.
+                // An error is ignored. It only occurs if this function was called before.
                 let _ = tempfile::env::override_temp_dir(&directory);
             }
             Err(_) => warn!(%error, "the temporary directory can't be written: set TMPDIR"),
@@ -64,7 +64,7 @@ fn other_temporary_directory(data_dir: &Path) -> io::Result<PathBuf> {
     Ok(directory)
 }
 
-/// Like [`may_run_scripts`], with the settings of the peer and without warnings.
+/// Works like [`may_run_scripts`], but uses the peer's stored settings and logs no warnings.
 pub fn is_allowed() -> bool {
     SETTINGS
         .get()
@@ -89,7 +89,7 @@ impl Level {
         let limits = SETTINGS.get().map_or_else(Limits::default, |settings| settings.limits);
         command.args(limits.memory.map(|bytes| format!("--memory={bytes}")));
         command.args(limits.disk.map(|bytes| format!("--disk={bytes}")));
-        // The supervisor may have to make the script's home there.
+        // `TMPDIR` is passed on, because the supervisor may have to create the script's home there.
         command.env("TMPDIR", tempfile::env::temp_dir());
         command.arg(format!("--level={self:?}")).arg("--").arg(program).env(ONE_THREAD.0, ONE_THREAD.1);
         // A signal to the peer's group, such as Ctrl-C, must not end the supervisor before the script.
@@ -194,7 +194,7 @@ pub struct Script {
 }
 
 impl Script {
-    /// Does not start it yet.
+    /// Prepares a script, but does not start it yet.
     pub fn new(confinement: &Confinement, program: &Path) -> Script {
         Script { command: BEST.0.command(confinement, program).into() }
     }
@@ -204,7 +204,7 @@ impl Script {
     /// # Errors
     /// No process can be started. If the confinement fails, the process says why and exits with 126.
     pub fn start(mut self) -> io::Result<Process> {
-        // It is no pipe, because the script could open the other end of that through `/proc`, and keep it open.
+        // The input is a socket and not a pipe, because the script could open the other end of a pipe through `/proc`, and keep it open.
         let (input, theirs) = UnixStream::pair()?;
         input.set_nonblocking(true)?;
         let supervisor = self.command.stdin(OwnedFd::from(theirs)).spawn()?;

@@ -40,14 +40,14 @@ pub(super) fn run(
     if level == Level::Namespaces {
         namespaces::create(confinement).map_err(failed("creating namespaces"))?;
     }
-    // Init sees too little of the machine to work out the default.
+    // The default memory limit is computed here, because init sees too little of the machine to compute it.
     let limits = Limits { memory: Some(limits.memory_bytes()), ..limits };
     let home = Home::create(level, user).map_err(failed("creating its home"))?;
     let mut with_home = confinement.clone();
     with_home.write.extend(home.directories());
     let in_use = hold(&confinement.read);
     if let Some(child) = fork()? {
-        // If there is an init, that watches the script.
+        // If there is an init process, it watches the script instead of the supervisor.
         let code =
             watch(child, (level != Level::Namespaces).then(|| Meter::new(limits, with_home.write, &[])));
         kill_descendants();
@@ -68,11 +68,11 @@ pub(super) fn run(
     }
     // The script must not have the peer's terminal.
     setsid()?;
-    // Otherwise the kernel would count all processes of the peer's user.
+    // The number of processes is limited only in these cases. Otherwise the kernel would count all processes of the peer's user.
     if level == Level::Namespaces || user.id().is_some() {
         limit(Resource::Nproc, PROCESSES_MAX)?;
     }
-    // What it makes and copies to nodes gets the usual permissions, not those of the peer's own files.
+    // Files that the script creates and copies to nodes get the usual permissions, and not those of the peer's own files.
     umask(Mode::from_raw_mode(0o022));
     program.envs(home.variables());
     Err(with_home.exec(level, user, program))
@@ -84,7 +84,7 @@ fn hold(paths: &[PathBuf]) -> Vec<fs::File> {
     directories.filter(|directory| directory.try_lock_shared().is_ok()).collect()
 }
 
-/// Returns `None` in the child.
+/// Forks this process. Returns the child's id in the parent, and `None` in the child.
 #[allow(unsafe_code, reason = "the standard library can't fork without exec")]
 fn fork() -> io::Result<Option<Pid>> {
     // SAFETY: this process has no other thread that could hold a lock.
@@ -97,11 +97,11 @@ fn fork() -> io::Result<Option<Pid>> {
 #[allow(unsafe_code, reason = "the standard library has no poll")]
 fn watch(child: Pid, mut meter: Option<Meter>) -> io::Result<ExitCode> {
     let input = meter.is_some().then_some(STDIN);
-    // An old kernel has no such files. Then the end is noticed at the next reaping.
+    // An old kernel has no pidfd. The child's end is then noticed at the next periodic check.
     let ended = pidfd_open(child, PidfdFlags::empty());
     let ended = ended.as_ref().map_or(-1, AsRawFd::as_raw_fd);
     loop {
-        // The input is for the script. A hangup is reported even if no event is asked for.
+        // No event is requested for the input, because the script reads it. `poll` reports a hangup anyway.
         let mut files = [(input.unwrap_or(-1), 0), (ended, libc::POLLIN)].map(|(fd, events)| libc::pollfd {
             fd,
             events,
@@ -115,7 +115,7 @@ fn watch(child: Pid, mut meter: Option<Meter>) -> io::Result<ExitCode> {
         while let Some((process, status)) = wait(WaitOptions::NOHANG)? {
             if process == child {
                 let code = status.exit_status().or(status.terminating_signal().map(|signal| 128 + signal));
-                // The peer must not take the script's own code for a limit.
+                // The peer must not mistake the script's own exit code for one that reports an exceeded limit.
                 let code = code.filter(|code| meter.is_none() || Exceeded::of_code(*code).is_none());
                 return Ok(code.map_or(ExitCode::FAILURE, |code| ExitCode::from(code as u8)));
             }
@@ -154,7 +154,7 @@ fn children() -> Vec<Pid> {
     if let Ok(list) = fs::read_to_string("/proc/thread-self/children") {
         return list.split_whitespace().filter_map(parse).collect();
     }
-    // Some kernels don't have that list.
+    // Some kernels don't list the children of a process, so they are found by their parent id.
     let parent = format!("\nPPid:\t{}\n", std::process::id());
     let is_child = |entry: &fs::DirEntry| {
         fs::read(entry.path().join("status"))

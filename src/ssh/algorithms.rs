@@ -58,7 +58,8 @@ pub(super) const LEGACY_RSA: &str = "ssh-rsa";
 /// How many characters of a server's list of algorithms an error contains.
 const LIST_CHARS_MAX: usize = 400;
 
-/// What to offer to `endpoint`. The kinds of the `known` host keys come first, so that a server with several keys shows one of them.
+/// Returns the algorithms to offer to `endpoint`. The types of the `known` host keys come first, so that a server with several keys shows
+/// a known one.
 pub(super) fn preferred(endpoint: &Endpoint, known: &[PublicKey]) -> Preferred {
     let mut keys = Preferred::DEFAULT.key.into_owned();
     keys.sort_by_key(|algorithm| !has_key_for(known, algorithm));
@@ -71,12 +72,12 @@ pub(super) fn preferred(endpoint: &Endpoint, known: &[PublicKey]) -> Preferred {
         host_key_certificates: Cow::Owned(certificates),
         cipher: CIPHERS.into_iter().chain(ciphers).collect(),
         mac: Cow::Borrowed(&MACS),
-        // Without compression, a node can't send a small packet that becomes very large.
+        // Compression is off, so that a node can't send a small packet that expands to a very large one.
         compression: Cow::Borrowed(&[compression::NONE]),
     }
 }
 
-/// An RSA key serves all RSA algorithms, which differ only in their hash.
+/// Whether one of `keys` works with this algorithm. An RSA key works with all RSA algorithms, which differ only in their hash.
 fn has_key_for(keys: &[PublicKey], algorithm: &Algorithm) -> bool {
     keys.iter().any(|key| match (key.algorithm(), algorithm) {
         (Algorithm::Rsa { .. }, Algorithm::Rsa { .. }) => true,
@@ -98,7 +99,8 @@ pub(super) fn rsa_hashes(endpoint: &Endpoint, announced: Option<Option<HashAlg>>
     hashes
 }
 
-/// Explains that the server has only the algorithms `theirs` of this kind, and what helps.
+/// Builds the message for a server with which no algorithm of this kind is shared. It lists the server's algorithms, `theirs`, and says
+/// what helps.
 pub(super) fn none_in_common(kind: &AlgorithmKind, theirs: &[String]) -> String {
     let kind = match kind {
         AlgorithmKind::Kex => "key exchange",

@@ -17,7 +17,7 @@ const END_TIMEOUT_AFTER_EXIT: Duration = Duration::from_secs(1);
 /// would hang, too.
 const STUCK_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// The maximum output in one message. The limits of queues and of recordings rely on it.
+/// One message has at most this many bytes of output. The limits of queues and of recordings rely on this.
 const DATA_BYTES_MAX: usize = 32 << 10;
 
 /// Reads the messages of a channel, with at most 32 KiB of output in each. The SSH library joins packets that
@@ -89,7 +89,7 @@ pub(super) struct Session {
     /// Whether the process that sshd started has ended.
     exited: bool,
     has_output_ended: bool,
-    /// Whether to close it at once instead of waiting for its end.
+    /// Whether to close the session at once instead of waiting for its end.
     cut: bool,
 }
 
@@ -137,7 +137,7 @@ impl Session {
         self.held.push(permit);
     }
 
-    /// Returns the held permits, for a session that stays open.
+    /// Releases the held permits while the session stays open.
     pub(super) fn release(&mut self) {
         self.held.clear();
     }

@@ -40,14 +40,14 @@ pub(super) struct Inner {
     pub(super) endpoint: Arc<Endpoint>,
     pub(super) dialer: Arc<Dialer>,
     pub(super) dialled: Dialled,
-    /// Keeps the connection to the jump host open.
+    /// The connection to the jump host. Holding it keeps it open.
     via: Option<Connection>,
     /// The number of sessions that this peer has open on the server.
     pub(super) sessions: SessionCount,
     /// Limits the number of concurrent commands.
     pub(super) commands: Arc<Semaphore>,
     pub(super) shells: Shells,
-    /// Shared by all successive connections to the node.
+    /// The processes that must still be ended on the node. All successive connections to the node share this list.
     pub(super) orphans: Arc<Orphans>,
     retired: AtomicBool,
     /// Whether the connection is closed when its last user is done.
@@ -63,7 +63,7 @@ pub(super) struct Inner {
     /// Whether sudo lets this login become root.
     pub(super) sudo_verdict: LastVerdict,
     pub(super) spare: Spare,
-    /// Whether the node has no POSIX shell, but its last check succeeded. Then it probably never has one.
+    /// Whether the node has no POSIX shell, but its last check succeeded. Such a node will probably never have one.
     pub(super) runs_plain_checks: AtomicBool,
 }
 
@@ -251,7 +251,7 @@ impl Inner {
         Error::Timeout { host: self.endpoint.address(), what: what.into(), after }
     }
 
-    /// The error for a login that does not get as far as starting `what`. It has printed `printed`.
+    /// Builds the error for a login that hangs before it starts `what`. `printed` is the login's output so far.
     pub(super) fn login_hangs(&self, what: &str, printed: &[u8], after: Duration) -> Error {
         let printed: String =
             String::from_utf8_lossy(printed).trim().chars().take(QUOTED_CHARS_MAX).collect();
@@ -313,7 +313,7 @@ impl Inner {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(OpenError::Other(self.unreachable("the connection was closed"))),
             Err(_) => {
-                // If a server does not answer this, it will not answer anything else.
+                // The connection is closed, because a server that does not answer this request will not answer anything else.
                 self.close();
                 Err(OpenError::Other(
                     self.took_too_long("opening a session (nothing was started)", ANSWER_TIMEOUT),

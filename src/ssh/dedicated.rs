@@ -76,7 +76,7 @@ impl Connection {
             let (send, receive) = oneshot::channel();
             let inner = Arc::clone(&self.inner);
             let is_session = target == ChannelTarget::Session;
-            // If the caller gives up, the server still opens the channel, so it must be closed.
+            // A separate task opens the channel, so that it can close the channel if the caller has given up. The server opens it anyway.
             tokio::spawn(async move {
                 if let Err(Ok(unused)) = send.send(inner.open_plain(&target).await) {
                     let _ = unused.close().await;

@@ -40,7 +40,7 @@ const SILENT_MAX: usize = 100_000;
 /// How often a host is dialled again because its key could not be recorded.
 const RECORD_RETRIES_MAX: u32 = 3;
 
-/// How often to try a server that ends the connection during the handshake.
+/// A server that ends the connection during the handshake is tried at most this many times.
 const HANG_UPS_MAX: u32 = 4;
 /// The pause before the second attempt. The third comes after four times, the fourth after nine times this pause.
 const HANG_UP_PAUSE: Duration = Duration::from_millis(100);

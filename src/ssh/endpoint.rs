@@ -46,9 +46,10 @@ pub struct Auth {
 pub enum HostKeyPolicy {
     /// Only keys that are already recorded.
     Strict,
-    /// The first key is recorded. After that the same as `Strict`.
+    /// The first key that the host offers is recorded. After that, this works like `Strict`.
     AcceptNew,
-    /// Only these: OpenSSH public keys (`ssh-ed25519 AAAA...`) or fingerprints (`SHA256:...`). Recorded keys are ignored.
+    /// Only these keys are accepted. Each is an OpenSSH public key (`ssh-ed25519 AAAA...`) or a fingerprint (`SHA256:...`). Recorded keys
+    /// are ignored.
     Pinned(Vec<String>),
 }
 
@@ -95,7 +96,7 @@ impl Endpoint {
         self.legacy_algorithms.iter().any(|name| name == algorithm)
     }
 
-    /// See [`HostPath`].
+    /// Returns the path to this host, including its jump hosts. See [`HostPath`].
     pub fn path(&self) -> HostPath {
         let mut hops = Vec::new();
         let mut next = Some(self);
@@ -114,7 +115,7 @@ impl Endpoint {
         [key_pem, passphrase, password].into_iter().flatten().chain(further).collect()
     }
 
-    /// See [`Identity`].
+    /// Returns a hash of all fields, including the credentials. See [`Identity`].
     pub fn identity(&self) -> Identity {
         let mut hash = Hash::new();
         hash.text(&self.host);

@@ -33,7 +33,7 @@ pub enum Error {
     /// The host key differs from the known one, or none is known. A person must check this.
     #[error(transparent)]
     HostKey(#[from] HostKeyError),
-    /// It took too long. The work was told to end, unless `what` says that nothing was started.
+    /// The work took too long. It was told to end, unless `what` says that nothing was started.
     #[error("{host}: {what} took longer than {after:?}")]
     Timeout {
         host: String,
@@ -52,7 +52,7 @@ pub enum Error {
     #[error("{host}: attempt {epoch} of {token} was not started, because attempt {other} is {state}")]
     Fenced {
         host: String,
-        /// The command that must run only once.
+        /// The token of the command that must run only once.
         token: String,
         /// The attempt that was refused.
         epoch: u64,

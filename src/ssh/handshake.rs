@@ -84,7 +84,7 @@ fn key_exchanges(mut bytes: &[u8]) -> Option<&str> {
         }
         bytes = rest;
     };
-    // The lengths of the packet and of its padding, the number of the message, and 16 random bytes.
+    // The header has the lengths of the packet and of its padding, the number of the message, and 16 random bytes.
     let (head, rest) = packet.split_first_chunk::<22>()?;
     if head[5] != KEXINIT {
         return None;
@@ -93,7 +93,7 @@ fn key_exchanges(mut bytes: &[u8]) -> Option<&str> {
     str::from_utf8(names.get(..usize::try_from(u32::from_be_bytes(*length)).ok()?)?).ok()
 }
 
-/// A stream that appears unused: it returns what was already read, and drops what was already sent.
+/// Wraps a stream so that it appears unused: it returns the bytes that were already read, and drops the bytes that were already sent.
 struct Replay<S> {
     stream: S,
     unread: Bytes,

@@ -29,7 +29,8 @@ pub(super) fn wrap_check(script: &str) -> Option<String> {
     wrap(script, kept_file)
 }
 
-/// The same for a command. Its file is `$_f`, which was created by the code of [`place_for_command`].
+/// Returns shell code that runs the script of a command with the interpreter that its first line names. The script's file is `$_f`, which
+/// the code of [`place_for_command`] has created.
 pub(super) fn wrap_command(script: &str) -> Option<String> {
     wrap(script, |_| {
         format!(
@@ -57,7 +58,7 @@ done
     )
 }
 
-/// Gives the code of [`wrap_command`] a temporary file, for a user who can't use that of [`place_for_command`].
+/// Gives the code of [`wrap_command`] a temporary file, for a user who can't use the file from [`place_for_command`].
 pub(super) fn with_own_file(wrapper: &str) -> String {
     format!(
         r#"_f=$(mktemp -p /dev/shm 2>/dev/null || mktemp)

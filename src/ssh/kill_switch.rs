@@ -13,7 +13,7 @@ use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
 pub(super) struct KillSwitch<S> {
     stream: S,
-    // One for reading and one for writing, because each only remembers the last waker.
+    // Reading and writing each have their own future for the cancellation, because such a future remembers only its last waker.
     cut_read: Pin<Box<WaitForCancellationFutureOwned>>,
     cut_write: Pin<Box<WaitForCancellationFutureOwned>>,
 }

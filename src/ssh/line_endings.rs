@@ -1,12 +1,12 @@
-//! Makes scripts run as they were meant if an editor of Windows or of the classic Mac OS has saved them.
+//! Converts the line endings of scripts that were saved on Windows or the classic Mac OS, so that they run as intended.
 
 use std::borrow::Cow;
 
-/// The script without a byte order mark, and with LF for CR LF if that is how any of its lines end. Lines that end with CR
+/// Returns the script without a byte order mark, and with LF instead of CR LF if any of its lines ends that way. Lines that end with CR
 /// alone get LF too.
 ///
-/// Only line breaks outside of quotes count, and none within or after a here-document. Other CRs are data, as in
-/// `printf 'GET / HTTP/1.0<CR><LF>'`.
+/// Only line breaks outside of quotes count, and none within or after a here-document. Other CRs are data, as in `printf 'GET /
+/// HTTP/1.0<CR><LF>'`.
 pub(super) fn to_unix(script: &str) -> Cow<'_, str> {
     let script = script.strip_prefix('\u{feff}').unwrap_or(script);
     if !script.contains('\r') {
@@ -18,7 +18,7 @@ pub(super) fn to_unix(script: &str) -> Cow<'_, str> {
     }
     let Some(start) = first_windows_line(script) else { return script.into() };
     let (unix, windows) = script.split_at(start);
-    // `$(cat FILE)` removes the last LF, but not the CR before it.
+    // A final CR is removed too, because `$(cat FILE)` removes the last LF, but not the CR before it.
     (unix.to_string() + &windows.strip_suffix('\r').unwrap_or(windows).replace("\r\n", "\n")).into()
 }
 

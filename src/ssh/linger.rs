@@ -43,7 +43,7 @@ impl Linger {
         }
     }
 
-    /// Whether all that the script itself has printed was read.
+    /// Whether all output of the script itself has been read.
     pub(super) fn has_all(&self, session: &Session) -> bool {
         session.has_output_ended() || self.quiet_pings >= QUIET_PINGS || self.bytes > BACKLOG_BYTES_MAX
     }
@@ -91,7 +91,7 @@ fn ping(connection: Arc<Inner>, after: Duration) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         sleep(after).await;
         if connection.dialled.handle.send_ping().await.is_err() {
-            // The session reports the loss of the connection.
+            // This waits forever, because the session itself reports the loss of the connection.
             std::future::pending::<()>().await;
         }
     })

@@ -66,7 +66,7 @@ pub(super) async fn log_in(
             ));
         }
         tried.push("key");
-        // As OpenSSH does: first with the certificate, then without.
+        // The key is offered first with its certificate and then without, as OpenSSH does.
         let offers = certificate.iter().map(Some).chain([None]);
         let offers: Vec<_> = offers.flat_map(|offer| hashes.iter().map(move |hash| (offer, *hash))).collect();
         for (certificate, hash) in offers {

@@ -30,9 +30,9 @@ const STARS: &[u8] = b"***";
 pub struct Secrets {
     lines: Arc<BTreeSet<Vec<u8>>>,
     bytes: usize,
-    /// The size of the lines that are quoted forms of others. They have a limit of their own, so that they displace no secret.
+    /// The total size of the lines that are quoted forms of secrets. They have a limit of their own, so that they never displace a secret.
     quoted_bytes: usize,
-    /// Built when it is first needed after a secret was added.
+    /// The search automaton. It is built when it is first needed after a secret was added.
     search: Option<Arc<Search>>,
 }
 

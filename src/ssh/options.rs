@@ -39,7 +39,7 @@ impl Default for Options {
             connect_timeout: Duration::from_secs(5),
             login_timeout: Duration::from_secs(15),
             dial_timeout: Duration::from_secs(30),
-            // With readings at the usual interval of 10 s, this sends one keepalive between two readings, not two.
+            // With readings at the usual interval of 10 s, this value sends one keepalive between two readings instead of two.
             keepalive_interval: Duration::from_secs(6),
             keepalive_max: 3,
             idle_close: Duration::from_secs(15 * 60),

@@ -97,7 +97,7 @@ struct Slot {
     /// Connections that were replaced, and are still in use.
     previous: Vec<Arc<Inner>>,
     orphans: Arc<Orphans>,
-    /// See [`Pool::release`].
+    /// Whether this peer no longer reads counters on the node. See [`Pool::release`].
     is_released: bool,
 }
 
@@ -164,7 +164,7 @@ impl Slot {
     fn change(&mut self, endpoint: &Arc<Endpoint>) {
         self.cancel_dial();
         self.retire();
-        // The orphans run on the node, whatever endpoint is used to reach it.
+        // The orphaned processes are kept, because they run on the node whichever endpoint is used to reach it.
         let previous = std::mem::take(&mut self.previous);
         let orphans = Arc::clone(&self.orphans);
         *self = Slot { previous, orphans, ..Slot::new(endpoint) };
@@ -252,7 +252,7 @@ impl Pool {
         })
     }
 
-    /// [`Connection::run_check`] on the connection of `node`.
+    /// Calls [`Connection::run_check`] on the connection of `node`.
     pub async fn run_check(
         &self,
         node: &str,
@@ -264,7 +264,7 @@ impl Pool {
         self.connection(node, endpoint, Urgency::Background).await?.run_check(script, limit, limits).await
     }
 
-    /// [`Connection::exec`] on the connection of `node`.
+    /// Calls [`Connection::exec`] on the connection of `node`.
     pub async fn exec(
         &self,
         node: &str,

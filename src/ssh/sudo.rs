@@ -12,7 +12,7 @@ pub struct Sudo {
 }
 
 impl Sudo {
-    /// Runs it as root.
+    /// Returns the settings that run a command as root.
     pub fn root(password: Option<Secret>) -> Sudo {
         Sudo { password, user: None }
     }

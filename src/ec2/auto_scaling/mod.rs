@@ -19,9 +19,10 @@ use super::error::{failure, is_busy};
 
 /// The tag that Auto Scaling gives to its instances.
 pub const GROUP_TAG: &str = "aws:autoscaling:groupName";
-/// The tag of a group whose limits are moved. `min=3:2 max=4:5` gives the original and the furthest value of each.
+/// Marks a group whose size limits rscaler has changed. A value such as `min=3:2 max=4:5` gives, for each limit, the original value and
+/// the furthest that it was moved.
 pub(super) const LIMITS_TAG: &str = "rscaler:moved-limits";
-/// The most ids that DescribeAutoScalingInstances takes.
+/// One DescribeAutoScalingInstances request accepts at most this many ids.
 const IDS_MAX: usize = 50;
 /// Limits the wait if there is no route to Auto Scaling. One reading of a followed tag makes two such requests, and must end within a
 /// minute.
@@ -37,7 +38,7 @@ impl Ec2 {
         Ok(members.filter_map(|member| member.instance_id.zip(member.auto_scaling_group_name)).collect())
     }
 
-    /// Those of the instances that are in a warm pool, or on their way into it. Without the permission to ask, there are none.
+    /// Returns which of these instances are in a warm pool, or on their way into it. Without the permission to ask, there are none.
     ///
     /// # Errors
     /// AWS throttles the request.
@@ -52,8 +53,8 @@ impl Ec2 {
         })
     }
 
-    /// Those of the instances that belong to a group or to its warm pool. An account without groups needs no right to ask this, and no
-    /// route to Auto Scaling, so only throttling is an error.
+    /// Returns the instances among `ids` that belong to an Auto Scaling group or to its warm pool. Only throttling is an error, because an
+    /// account without groups needs neither the permission for this request nor a route to Auto Scaling.
     async fn group_members(&self, ids: &[String]) -> Result<Vec<AutoScalingInstanceDetails>, ProviderError> {
         let mut members = Vec::new();
         for ids in ids.chunks(IDS_MAX) {
@@ -73,7 +74,7 @@ impl Ec2 {
         Ok(members)
     }
 
-    /// `None` if the group does not exist.
+    /// Reads an Auto Scaling group. Returns `None` if it does not exist.
     pub(super) async fn auto_scaling_group(
         &self,
         name: &str,
@@ -109,7 +110,8 @@ impl Ec2 {
         result
     }
 
-    /// Also raises the group's minimum, before a scaling policy can use the room below the desired capacity.
+    /// Moves an instance out of standby. It also raises the group's minimum, before a scaling policy can use the room below the desired
+    /// capacity.
     pub(super) async fn exit_standby(
         &self,
         group: &str,

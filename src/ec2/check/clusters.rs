@@ -143,7 +143,8 @@ async fn check_other_balancers(ec2: &Ec2, used: &ClusterUse, group: &AutoScaling
     findings
 }
 
-/// Auto Scaling has no dry runs. So these calls name an instance that does not exist, and the update names no property to change.
+/// Checks the permissions for standby. Auto Scaling has no dry runs, so these calls name an instance that does not exist, and the update
+/// names no property to change.
 async fn check_standby(ec2: &Ec2, group: &str) -> [Finding; 3] {
     let client = &ec2.clients.auto_scaling;
     let enter = client.enter_standby().auto_scaling_group_name(group).instance_ids(NO_INSTANCE);

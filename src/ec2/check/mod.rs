@@ -21,7 +21,7 @@ use super::Ec2;
 use super::error::{failure, is_forbidden, reason};
 use rscaler_cloud::Provider;
 
-/// What EC2 answers if it would have carried out a request.
+/// The error code with which EC2 answers a dry run that would have succeeded.
 const ALLOWED: &str = "DryRunOperation";
 
 /// Checks everything that the profile names, and all permissions that can be tried without effect.
@@ -30,7 +30,7 @@ pub fn check(ec2: &Ec2) -> BoxFuture<'_, Vec<Finding>> {
         let what = "ec2:DescribeInstances";
         // A dry run of a read shows without risk whether the API supports dry runs. Some imitations of EC2 really execute them.
         let has_dry_runs = match ec2.clients.ec2.describe_instances().dry_run(true).send().await {
-            // Without an answer of EC2, or with keys that it does not accept, nothing else can be checked, either.
+            // If EC2 does not answer or does not accept the keys, nothing else can be checked.
             Err(error) if matches!(error.code(), None | Some("AuthFailure" | "RequestExpired")) => {
                 let endpoint = ec2.profile.endpoint_url.as_ref().unwrap_or(&ec2.profile.region);
                 return vec![finding(

@@ -170,7 +170,7 @@ fn judge_target_group(group: &TargetGroup, zones: &[&str], site: &LaunchSite) ->
     Ok(format!("targets of type `{kind}`"))
 }
 
-/// A finding if a request that every deployment makes was forbidden.
+/// Returns a finding if `answer` shows that the credentials lack the permission for a request that every deployment makes.
 fn lacking<T, E>(action: &str, answer: &Result<T, SdkError<E>>) -> Option<Finding>
 where
     E: ProvideErrorMetadata + Error + 'static,

@@ -55,7 +55,7 @@ impl Ec2 {
         findings
     }
 
-    /// The reads with which running machines are watched.
+    /// Checks the permissions for the reads that monitor running machines.
     pub(super) async fn check_reads(&self) -> Vec<Finding> {
         let status = self.clients.ec2.describe_instance_status().max_results(FEW).send().await;
         let mut findings = vec![permission("ec2:DescribeInstanceStatus", status)];
@@ -66,7 +66,8 @@ impl Ec2 {
         findings
     }
 
-    /// The permissions that a policy may tie to the tags of an instance. A terminated one keeps its tags for about an hour.
+    /// Checks the permissions that a policy may tie to the tags of an instance. It can use a terminated instance, which keeps its tags for
+    /// about an hour.
     pub(super) async fn check_instance_permissions(&self) -> Vec<Finding> {
         let terminated = self.terminated_instance().await;
         let instance = terminated.as_deref().unwrap_or(NO_INSTANCE);
@@ -144,7 +145,8 @@ fn is_terminated(instance: &Instance) -> bool {
     instance.state().and_then(|state| state.name()) == Some(&InstanceStateName::Terminated)
 }
 
-/// The fewest launches in which each type, each subnet and each market occurs. All combinations would use up the account's rate.
+/// Returns the fewest launch choices that cover each type, each subnet and each market. Trying all combinations would use up the account's
+/// rate limit.
 fn choices(profile: &Ec2Profile) -> Vec<MachineChoice> {
     let has_both_markets =
         profile.spot && (profile.options.on_demand_base > 0 || profile.options.on_demand_fallback);

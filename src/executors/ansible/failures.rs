@@ -12,7 +12,7 @@ struct Outcome {
     were_unreachable: bool,
 }
 
-/// The most hosts that are collected. With more, all hosts of the task count as failed.
+/// At most this many failed hosts are collected. If more have failed, all hosts of the task count as failed.
 const NODES_MAX: usize = TaskFailure::BYTES_MAX / (Name::BYTES_MAX + 2);
 
 /// Collects the hosts on which a playbook has failed.

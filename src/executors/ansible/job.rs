@@ -53,7 +53,7 @@ impl Job<'_> {
         };
         let has_target = is_test || !own.is_empty();
         let others = self.others(handle, &own);
-        // Without a target, the playbook chooses among all.
+        // If the step has no target, the playbook chooses its hosts among all nodes.
         let (own, others) = if has_target { (own, others) } else { (others, own) };
         let batches = handle.read(|state| Reach::nodes_of_batches(state, &work.task));
         let mut nodes = self.nodes(handle, targets, (&own, &others), has_target)?;
@@ -120,7 +120,7 @@ impl Job<'_> {
         })
     }
 
-    /// The nodes of the step in its order, and then the others. Only the former have their sudo passwords.
+    /// Lists the step's nodes in the step's order, and then the other nodes. Only the step's nodes come with their sudo passwords.
     fn nodes(
         &self,
         handle: &Handle,

@@ -50,7 +50,8 @@ use rscaler_ssh::Pool;
 
 /// The Python program of [`RUNNER`].
 const MODULE: &str = "rscaler_ansible";
-/// No buffers for output, no compiled modules in the project, and the encoding that Ansible demands.
+/// These options make Python write its output unbuffered, write no compiled modules into the project, and use UTF-8, which Ansible
+/// requires.
 const PYTHON_OPTIONS: [&str; 2] = ["-uB", "-Xutf8"];
 /// The name of the playbook's own copy of its files.
 const TREE: &str = "tree";
@@ -128,7 +129,7 @@ impl AnsibleExecutor {
                 failures.add_missed(&host.node, gateway.why_unreached(host.node.as_str()).is_none());
             }
         }
-        // First of all, this ends what the playbook does at the nodes.
+        // The gateway is closed first, because that ends the playbook's commands on the nodes.
         close_gateway(gateway, &targets, result.as_mut()).await;
         let exceeded = playbook.end().await;
         if files.is_project() {
@@ -152,7 +153,7 @@ impl AnsibleExecutor {
     async fn prepare(&self, action: &AnsibleAction, work: &Work) -> anyhow::Result<Prepared> {
         let python = self.python.clone().context("this peer has no Python")?;
         let output = work.output.clone();
-        // This goes on if the task ends, so that the next one finds the packages.
+        // The preparation continues even if the task ends, so that the next task finds the packages installed.
         let preparing = tokio::spawn(async move {
             python.check_version((3, 11), "Ansible").await?;
             let runner = RUNNER.prepare(&python, |_| ()).await?;

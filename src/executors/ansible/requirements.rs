@@ -19,9 +19,9 @@ const NAMES: [&str; 2] = ["requirements.yml", "requirements.yaml"];
 /// The directories with what was installed for a project.
 #[derive(Default)]
 pub(super) struct Installed {
-    /// The roles and collections that it names.
+    /// The roles and collections that the project's requirements name.
     pub required: Option<PathBuf>,
-    /// The collections of the package `ansible` that it uses without naming them.
+    /// The collections of the package `ansible` that the project uses without naming them in its requirements.
     pub bundled: Option<PathBuf>,
 }
 
@@ -41,7 +41,7 @@ pub(super) struct Installer<'a> {
 }
 
 impl Installer<'_> {
-    /// Also returns the interpreter that has the project's Python packages.
+    /// Installs what the project requires. Returns the interpreter that has its Python packages, and the installed directories.
     ///
     /// # Errors
     /// A file of requirements has a mistake, or what it names can't be installed.
@@ -74,7 +74,7 @@ impl Installer<'_> {
         if hash.is_empty() {
             return Ok(None);
         }
-        // Which version of a collection is chosen may depend on that of Ansible.
+        // The key includes the interpreter, because the chosen version of a collection may depend on the version of Ansible.
         let key = format!("{hash} {}", self.own.interpreter.display()).into_bytes();
         let installing =
             Install { name: NAMES[0], key, read }.run(self.output, &self.own.interpreter, |command, _| {
@@ -92,7 +92,7 @@ impl Installer<'_> {
         if missing.is_empty() {
             return Ok(None);
         }
-        // The name of the runner changes with the version of the package.
+        // The key includes the runner's path, which changes with the version of the package.
         let key = format!("{missing} {}", self.runner.display()).into_bytes();
         let install = Install { name: "collections", key, read: self.readable(self.own, pip_files()) };
         let installing = install.run(self.output, &self.own.interpreter, |command, _| {

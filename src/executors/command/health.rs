@@ -52,7 +52,7 @@ impl CommandExecutor {
         let endpoint = targets.endpoint(node)?;
         let connection = self.pool.connection(&targets.slot(node), &endpoint, Urgency::Now).await?;
         let running = connection.exec(request).await?;
-        // All of it is masked before it is cut, or a part of a secret could remain.
+        // The whole output is masked before it is truncated. Otherwise a part of a secret could remain.
         let (finished, stdout, stderr) = running.collect(64 << 10).await?;
         let printed = work.output.cleaned(String::from_utf8_lossy(&[stderr, stdout].concat()).trim());
         let printed = &printed[..printed.floor_char_boundary(SHOWN_BYTES_MAX)];

@@ -9,7 +9,7 @@ use rscaler_model::{Action, ActionKind, Attempt, OnExecutorLoss, RetryOn, Task, 
 use rscaler_ssh::Probe;
 use rscaler_ssh::exec::Fence;
 
-/// Marker numbers (epochs) for each attempt. An attempt may need several starts until its script runs.
+/// Each attempt has this many marker numbers (epochs), because it may need several starts until its script runs.
 const STARTS: u64 = 16;
 
 /// Markers of tasks that were created in the same period of this length are in one directory.
@@ -27,7 +27,7 @@ pub(super) struct History {
     attempts: Vec<Attempt>,
     /// Whether the action may be repeated if the result of an attempt is unknown.
     may_repeat: bool,
-    /// Whether the script is one that exits with [`INPUT_CUT_OFF`].
+    /// Whether the script checks that its input is complete, and exits with [`INPUT_CUT_OFF`] if not.
     checks_input: bool,
 }
 
@@ -86,7 +86,7 @@ impl History {
         Fence { token: self.token.clone(), epoch: self.epoch(start), known: self.known }
     }
 
-    /// What to do after a start was refused, if the markers say `probe`.
+    /// Decides what to do after a marker has prevented a start. `probe` is what the markers on the node say.
     pub(super) fn after_fence(&mut self, probe: Probe) -> Next {
         match probe {
             Probe::NeverStarted => Next::Start,

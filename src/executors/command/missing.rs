@@ -24,14 +24,14 @@ pub(super) enum ResultError {
 /// The results of earlier steps that have no value.
 #[derive(Default)]
 pub(super) struct Missing {
-    /// Each with the reason.
+    /// The results that have no value, each with the reason.
     absent: Vec<(String, String)>,
     /// The results whose steps printed nothing.
     empty: Vec<String>,
 }
 
 impl Missing {
-    /// The results that have a value, and the others.
+    /// Splits `results` into the values that exist and the results that are missing.
     pub(super) fn split(results: BTreeMap<String, StepResult>) -> (BTreeMap<String, String>, Missing) {
         let mut values = BTreeMap::new();
         let mut missing = Missing::default();

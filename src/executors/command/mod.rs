@@ -70,7 +70,7 @@ struct ScriptAttempt<'a> {
     work: &'a Work,
     node: &'a Name,
     targets: Arc<Targets>,
-    /// See [`Targets::slot`].
+    /// The name under which the pool keeps the connection to the node. See [`Targets::slot`].
     slot: String,
     /// How to reach the node, as it was when the attempt began.
     first: Arc<Endpoint>,
@@ -294,7 +294,7 @@ impl ScriptAttempt<'_> {
         }
     }
 
-    /// Waits until the script may be sent. If that is never, the attempt is about to be dropped.
+    /// Waits until the script may be sent. If that never becomes true, this does not return, and the attempt will soon be dropped.
     async fn permit(&self, prepared: Prepared) -> Prepared {
         let is_recorded = !prepared.has_volatile_marker()
             || self.work.reports.reached(TaskCheckpoint::VolatileMarker).await;
@@ -330,7 +330,7 @@ impl ScriptAttempt<'_> {
         Ok(finished)
     }
 
-    /// Called if output may have been missed.
+    /// Records that some output may have been missed.
     fn note_gap(&self) {
         self.result.iter().for_each(PendingResult::note_gap);
     }

@@ -53,7 +53,7 @@ struct Reboot<'a> {
     executor: &'a CommandExecutor,
     node: &'a Name,
     work: &'a Work,
-    /// What is waited for.
+    /// Describes what the attempt is currently waiting for.
     state: String,
 }
 
@@ -121,7 +121,7 @@ impl Reboot<'_> {
             Ok((CommandEnd::Exited(code @ 1..128), output)) => {
                 Err(RebootError::CommandFailed { code, output })
             }
-            // The reboot may end the script, or its connection.
+            // Any other end counts as success, because the reboot itself may end the script or its connection.
             Ok(_) => Ok(true),
             Err(RebootError::Ssh(Error::ConnectionLost { .. } | Error::Unreachable { .. })) => Ok(false),
             Err(error) => Err(error),
@@ -172,7 +172,7 @@ impl Reboot<'_> {
         }
     }
 
-    /// How a short script has ended, and what it has printed.
+    /// Runs a short script, and returns how it ended and what it printed.
     async fn exec(&self, request: Request) -> Result<(CommandEnd, String), RebootError> {
         let targets = self.executor.targets.for_action(&self.work.action);
         let endpoint = targets.endpoint(self.node)?;

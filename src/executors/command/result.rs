@@ -57,7 +57,7 @@ impl PendingResult {
     pub(super) fn of(handle: &Handle, work: &Work, history: &History) -> Option<PendingResult> {
         let token = history.token().to_string();
         let hold = if work.action.script.has_secret_result {
-            // One more byte shows that there was too much.
+            // One byte more than the limit is kept, to detect a result that is too long.
             Hold { token, bytes_max: RESULT_BYTES_MAX + 1, is_copy: false }
         } else if work.action.result.is_some()
             && handle.read(|state| state.level_in_log() >= level::KEPT_RESULTS)
@@ -87,7 +87,7 @@ impl PendingResult {
         }
     }
 
-    /// Called if output may have been missed.
+    /// Records that some output may have been missed.
     pub(super) fn note_gap(&self) {
         *self.received.lock() = None;
     }
@@ -98,7 +98,7 @@ impl PendingResult {
             return work.output.note("standard error is not shown: with a part missing, it can't be masked");
         };
         if stderr.len() > STDERR_BYTES_MAX {
-            // The cut may have gone through the secret.
+            // The end is dropped, because the size limit may have cut the secret in two, and a part of it can't be masked.
             stderr.truncate(STDERR_BYTES_MAX - RESULT_BYTES_MAX);
             stderr.truncate(stderr.iter().rposition(|byte| *byte == b'\n').unwrap_or(0));
         }
@@ -114,7 +114,7 @@ impl ScriptAttempt<'_> {
     /// Leaves the result with the task if its script has succeeded, and deletes it on the node. Returns how the task ends.
     pub(super) async fn take_result(&self, result: &PendingResult, ended: Ending) -> Ending {
         let was_ended = matches!(ended.result, EndingResult::TimedOut | EndingResult::Cancelled);
-        // Otherwise the script has not started, or may still run for a later attempt.
+        // A script that has no exit code and was not ended has either not started, or may still run for a later attempt.
         if ended.exit_code.is_none() && !was_ended {
             return ended;
         }
@@ -137,7 +137,8 @@ impl ScriptAttempt<'_> {
         !self.has_file(RESULT_FILE) || self.keep_stdout(None).await
     }
 
-    /// `None` if it is lost or far too long. An earlier attempt may have stored it; otherwise later steps say why it is missing.
+    /// Returns the script's whole stdout, or `None` if it is lost or far too long. In that case an earlier attempt may have stored it;
+    /// otherwise later steps say why it is missing.
     async fn whole_stdout(&self, result: &PendingResult) -> Option<Vec<u8>> {
         let received = result.received.lock().take();
         let until = self.work.deadline.max(Instant::now() + ASK_TIMEOUT);
@@ -188,7 +189,7 @@ impl ScriptAttempt<'_> {
         ended
     }
 
-    /// If this fails, the node deletes the output later.
+    /// Deletes the held output on the node. If this fails, the node deletes it later.
     async fn delete_held(&self, hold: &Hold) {
         if self.work.may_act().await {
             let delete =

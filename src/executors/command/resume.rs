@@ -1,4 +1,5 @@
-//! Follows a script that runs without its connection, or has ended without it: one of this attempt, or of an earlier one.
+//! Follows a script that has lost its connection, whether it still runs or has ended. The script may belong to this attempt or to an
+//! earlier one.
 
 use std::time::Duration;
 
@@ -29,7 +30,7 @@ const NODE_OVERTIME: Duration = Duration::from_secs(60);
 const LAST_OUTPUT: Duration = Duration::from_secs(3);
 /// For how long a missing marker proves that nothing was started. Markers are kept far longer, but a host may be reinstalled.
 const PROOF_MAX: Duration = Duration::from_secs(3600);
-/// This much input is sent together with the script.
+/// Up to this many bytes of input are sent together with the script.
 const INPUT_AT_ONCE: usize = 32 << 10;
 /// The exit code of `timeout`.
 const TIMED_OUT: i32 = 124;
@@ -80,7 +81,7 @@ impl ScriptAttempt<'_> {
     /// The ending for an exit code from a marker.
     fn adopt(&self, code: i32) -> Ending {
         match code {
-            // With its exit code, a later attempt knows that this one is over.
+            // The exit code is reported, so that a later attempt knows that this attempt is over.
             TIMED_OUT if self.is_overdue() => {
                 Ending { exit_code: Some(code), ..judge(&CommandEnd::TimedOut, self.work) }
             }
@@ -109,7 +110,7 @@ impl ScriptAttempt<'_> {
         !self.has_time() || began.is_some_and(|at| now.since(at) >= self.work.action.timeout)
     }
 
-    /// Whether a lost attempt has started nothing if the node has no marker of it.
+    /// Whether a missing marker on the node proves that a lost attempt has started nothing.
     fn trusts_missing_marker(&self) -> bool {
         let task = &self.work.task;
         let Some(began) = task.history.iter().find_map(|attempt| attempt.started) else { return true };
@@ -170,7 +171,8 @@ impl ScriptAttempt<'_> {
                 ending(EndingResult::TimedOut, None, "it was still running at its time limit")
             }
             _ => {
-                // If it counted as lost, an action that may be repeated would wait for this node again and again.
+                // A second loss counts as a timeout. If it counted as lost, an action that may be repeated would wait for this node again
+                // and again.
                 let is_repeated = self.history.may_repeat() && self.work.task.lost_attempt().is_some();
                 let result = if is_repeated { EndingResult::TimedOut } else { EndingResult::Unknown };
                 let reason =

@@ -53,7 +53,7 @@ pub(crate) struct MissedHost {
 /// The logins of a script to the nodes of its step.
 pub(crate) struct Logins<'a> {
     nodes: &'a [Name],
-    /// The nodes whose last login has failed. A script that waits for a reboot gets through in the end.
+    /// The nodes whose last login has failed. Only the last login counts, because a script that waits for a reboot connects in the end.
     failed: BTreeMap<Name, String>,
     /// The nodes that a task has gone on without.
     given_up: BTreeMap<Name, String>,

@@ -134,7 +134,7 @@ pub(super) async fn talk(
                 send(&mut control, &reply).await?;
             }
             Message::Result(result) => take(result),
-            // The answer was on its way already.
+            // A withdrawal is ignored here, because the answer was already on its way.
             Message::Withdraw { .. } => {}
             end @ Message::End { .. } => return end.into_ending(),
         }

@@ -11,12 +11,12 @@ use tokio::time::{Instant, sleep};
 
 use super::script::{Script, Source};
 
-/// How many processes wait. Each takes about 40 MB.
+/// At most this many idle processes are kept. Each takes about 40 MB.
 const SCRIPTS_MAX: usize = 4;
 /// How long a process waits for its next run.
 const IDLE_MAX: Duration = Duration::from_secs(15 * 60);
 
-/// Scripts that no step uses, each with the time since when; the oldest first.
+/// The scripts that no step uses, each with the time at which it became idle. The oldest comes first.
 #[derive(Default)]
 pub(super) struct IdleScripts(Mutex<Vec<(Script, Instant)>>);
 

@@ -60,9 +60,9 @@ impl Pipes {
             if !is_open && !has_read_more {
                 return;
             }
-            // What is left in the pipes of a job that is over fits in any case.
+            // The wait ends when the job is over, because the output that is then left in the pipes always fits.
             over.run_until_cancelled(output.room()).await;
-            // Another job of the script could write to the pipes forever.
+            // Yield to the runtime, because another job of the script could write to the pipes forever.
             tokio::task::coop::consume_budget().await;
         }
     }

@@ -27,7 +27,7 @@ use rscaler_gateway::Gateway;
 use rscaler_sandbox::python::{Python, Runtime};
 use rscaler_sandbox::{Confinement, Process, User};
 
-/// The longest answer of the process.
+/// One answer of the process may have at most this many bytes.
 const ANSWER_BYTES_MAX: u64 = 1024;
 /// The Python module that runs scripts.
 pub(super) const MODULE: &str = "rscaler_fabric";
@@ -38,7 +38,7 @@ pub(super) struct Source {
     fabfile: Value,
     /// Each file with its id and version.
     files: Vec<(Name, Option<(u64, u64)>)>,
-    /// The release whose versions of the files count instead.
+    /// If set, the script uses the file versions of this release instead of the current ones.
     pinned_by: Option<RunId>,
     network: bool,
     /// The content of its project, and where the script is in it.
@@ -114,7 +114,7 @@ impl Script {
         let packages = if kind == 1 { &FABRIC_1 } else { &FABRIC_3 };
         let python = python.clone();
         let output = output.clone();
-        // This goes on if the task ends, so that the next one finds the packages.
+        // The preparation continues even if the task ends, so that the next task finds the packages installed.
         let preparing = async move { python.runtime_with(packages, |text| output.note(text)).await };
         let runtime = tokio::spawn(preparing).await??;
         let Runtime { interpreter, read } = files.with_requirements(runtime, &work.output).await?;
@@ -218,7 +218,7 @@ impl RunningJob {
 
 impl Drop for RunningJob {
     fn drop(&mut self) {
-        // It has no effect if the job has ended.
+        // The stop request has no effect if the job has already ended.
         let _ = self.requests.send(json!({ "stop": self.id }));
     }
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 use crate::Work;
 use crate::control::missed_hosts::Purpose;
 
-/// How many retries of retries still know the nodes of the first run.
+/// A chain of retries is followed back through at most this many runs to find the nodes of the first run.
 const RETRIES_FOLLOWED: usize = 32;
 
 #[derive(Serialize, Default)]
@@ -26,7 +26,7 @@ pub(super) struct Step {
     spared: BTreeSet<Name>,
     /// The nodes that a release goes on without, because they are dead or cordoned. The script's tasks leave them out, too.
     dead: BTreeSet<Name>,
-    /// The nodes that it also goes on without, if a job for all nodes finds them dead.
+    /// The release also goes on without these nodes, if a job for all nodes finds that they are dead.
     excusable: Vec<Name>,
     /// If the job's node catches up with a release that it has missed: the other nodes of its cluster.
     up_to_date: Vec<Name>,
@@ -38,7 +38,7 @@ pub(super) struct Step {
     apart_for: Option<&'static str>,
     /// Whether the action has the field `fab`.
     is_stated: bool,
-    /// The most nodes at the same time, or 0.
+    /// At most this many nodes run at the same time. 0 means no limit.
     parallelism: u32,
     /// Whether this job runs the script for all nodes, whatever the script is like. That is what `fab` does in a checkout.
     is_together: bool,
@@ -90,7 +90,8 @@ impl Step {
             spared.remove(node);
             dead.remove(node);
         }
-        // Only the first job can become one for all nodes. And it may be an earlier attempt that has killed a node.
+        // Only the first node's job can become a job for all nodes. After an earlier attempt has started, no node is excused, because that
+        // attempt may have killed it.
         let may_excuse = (task.node.is_none() || task.node == first)
             && nodes.len() > 1
             && task.history.iter().all(|attempt| attempt.started.is_none());

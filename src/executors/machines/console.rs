@@ -13,7 +13,7 @@ use super::polling::pause;
 use super::{Job, MachineExecutor};
 use crate::Work;
 
-/// The pause grows, because each machine needs a request of its own.
+/// The first pause between two reads of the console. The pause grows, because each machine needs a request of its own.
 const POLL_PAUSE: Duration = Duration::from_secs(5);
 const POLL_PAUSE_MAX: Duration = Duration::from_secs(20);
 /// How often the output says that it still waits.
@@ -42,7 +42,7 @@ impl MachineExecutor {
                 &format!("{place} no host keys yet, which `host_key: strict` needs"),
             )
             .await;
-            // A person who reads what it waits for may change the profile, or record a key.
+            // The state is checked on each poll, because a person who sees the wait may change the profile or record a key.
             let has_key = self.handle.read(|state| !state.host_keys(&job.node).is_empty());
             if has_key || !self.checks_host_key_strictly(&job.node) {
                 return Ok(());

@@ -102,7 +102,7 @@ impl MachineExecutor {
         if matches!(endpoint.host_key, HostKeyPolicy::Strict) && !job.provider.is_pool() {
             self.record_console_keys(job, instance, work).await?;
         }
-        // User data may reboot the machine, also more than once.
+        // This is a loop, because the user data may reboot the machine, even more than once.
         loop {
             let connection = self.log_in(job, instance, work).await?;
             let prepared = until_prepared(&connection, until(work).saturating_duration_since(Instant::now()));

@@ -46,7 +46,7 @@ struct Job {
 }
 
 impl MachineExecutor {
-    /// Tries to reach new nodes over connections of `pool`.
+    /// Creates an executor that connects to new nodes through `pool`.
     pub(super) fn new(
         handle: Handle,
         targets: Arc<Targets>,
@@ -57,7 +57,7 @@ impl MachineExecutor {
     }
 
     async fn job(&self, work: &Work) -> anyhow::Result<Job> {
-        // An earlier part of the run may have ended at another peer a moment ago.
+        // Read the latest state, because an earlier part of the run may have ended on another peer a moment ago.
         self.handle.linearize().await?;
         let node = work.task.node.clone().context("the task has no host")?;
         let (machine, facts, keeps_facts) = self.handle.read(|state| {

@@ -56,7 +56,7 @@ impl MachineExecutor {
         Ok(launched)
     }
 
-    /// Over how many zones the machines of the profile are spread. Without stored choices, an order can't change its zone.
+    /// Returns the number of zones over which the profile's machines are spread. Without stored choices, an order can't change its zone.
     fn zone_count(&self, job: &Job, zones: &BTreeMap<String, String>) -> usize {
         if !job.keeps_facts {
             return 0;
@@ -115,7 +115,7 @@ impl MachineExecutor {
         Ok(Order { is_repeated: false, ..order })
     }
 
-    /// The order that the state has, and how often all choices were tried before it.
+    /// Returns the order that is stored in the state, and how many times all choices were tried before that order.
     async fn stored_order(&self, job: &Job, work: &Work) -> anyhow::Result<Option<(Order, u32)>> {
         self.handle.linearize().await?;
         Ok(self.handle.read(|state| {

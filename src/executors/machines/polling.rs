@@ -87,7 +87,7 @@ impl Job {
         let reason = reason.map(str::to_string);
         let before = std::mem::replace(&mut *self.waiting.lock(), reason.clone());
         if before != reason && self.keeps_facts {
-            // If the task is no longer this attempt's, the next report that matters ends it.
+            // An error is ignored. If the task no longer belongs to this attempt, the next required report fails and ends the attempt.
             let _ = report(work, MachineReport::Waits(reason.clone())).await;
         }
         before != reason

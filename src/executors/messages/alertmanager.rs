@@ -12,8 +12,8 @@ use super::message::Message;
 use super::receiver::Receiver;
 
 pub(super) const PATH: &str = "/api/v2/alerts";
-/// An end that is still ahead by Alertmanager's clock resolves nothing. So a recovery is dated back by these times, as long as it
-/// still lists the alert.
+/// Alertmanager does not resolve an alert whose end is in the future by its own clock. So the end is moved back by each of these times in
+/// turn, as long as Alertmanager still lists the alert.
 const MARGINS: [SignedDuration; 5] = [
     SignedDuration::from_mins(1),
     SignedDuration::from_mins(10),
@@ -37,7 +37,7 @@ struct Posted<'a> {
 
 #[derive(Clone, Copy)]
 enum Times {
-    /// It lasts for Alertmanager's `resolve_timeout`, by its own clock. It may say since when.
+    /// The alert stays open for Alertmanager's `resolve_timeout`, by Alertmanager's clock. The value is its start time, if one is sent.
     Open(Option<Timestamp>),
     Between(Timestamp, Timestamp),
     Over(Timestamp, Timestamp),
@@ -53,7 +53,7 @@ pub(super) async fn send(receiver: &Receiver<'_>, id: &str, messages: &[Message]
     let mut answer = "it has all alerts already".to_string();
     for some in all.chunks_mut(BATCH_MAX) {
         answer = match receiver.post(PATH, id, list(some, SignedDuration::ZERO).to_string()).await {
-            // Its clock may be so far behind that the alerts would end before they begin.
+            // Alertmanager's clock may be so far behind that the alerts would end before they begin.
             Err(Refusal::Permanent(_) | Refusal::Temporary(_))
                 if some.iter().any(|alert| matches!(alert.times, Times::Open(Some(_)))) =>
             {
@@ -66,7 +66,7 @@ pub(super) async fn send(receiver: &Receiver<'_>, id: &str, messages: &[Message]
         };
     }
     all.retain(Posted::is_over);
-    // An earlier release may have left such an alert behind for a year.
+    // Also end the single alert for the whole message, which an earlier release may have left open for a year.
     let recovered = messages.iter().filter(|message| message.status == "recovered");
     all.extend(
         recovered
@@ -108,7 +108,7 @@ fn name_pattern(name: &str) -> String {
     name.replace(|character: char| !character.is_ascii_alphanumeric(), ".")
 }
 
-/// One for each series of a trigger, or else one for the whole message.
+/// Builds one alert for each series of a trigger. A message without series becomes a single alert.
 fn alerts(message: &Message) -> Vec<Posted<'_>> {
     match &message.alert.series {
         Some(series) => series.iter().map(|announced| of_series(message, announced)).collect(),

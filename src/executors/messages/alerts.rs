@@ -6,7 +6,7 @@ use rscaler_model::{Name, RunAlert};
 use rscaler_types::Time;
 use serde::Serialize;
 
-/// The most bytes of an annotation in the text of a message.
+/// The text of a message shows at most this many bytes of an annotation.
 const TEXT_BYTES_MAX: usize = 600;
 
 /// One series for which a trigger fires, or has fired.
@@ -31,7 +31,7 @@ pub(super) struct Alert {
     /// When the problem on its host began, and when it ended.
     pub(super) began: Option<Time>,
     pub(super) ended: Option<Time>,
-    /// It lasts only because nothing has shown its end since this time.
+    /// If set, the alert has had no measurement since this time. It stays open only because nothing has shown its end.
     pub(super) unmeasured_since: Option<Time>,
     /// The first lines of what was seen on its host when it fired.
     pub(super) evidence: String,

@@ -27,7 +27,7 @@ impl Executor<EmailAction> for MessageExecutor {
 }
 
 impl MessageExecutor {
-    /// If it succeeds although some recipients will never get the mail, `missed` says why.
+    /// Sends the mail. If this succeeds although some recipients will never get the mail, `missed` says why.
     async fn mail(
         &self,
         action: &EmailAction,
@@ -55,7 +55,7 @@ impl MessageExecutor {
         if answer.is_none() && earlier.is_none() {
             return Err(if later.is_empty() { Refusal::Permanent(why) } else { Refusal::Temporary(why) });
         }
-        // An older peer would send it to all again.
+        // This needs all peers to track deliveries, because an older peer would send the mail to all recipients again.
         if !later.is_empty() && self.0.read(|state| state.tracks_deliveries()) {
             let checkpoint = Undelivered { later, never }.checkpoint(all);
             if earlier != Some(&checkpoint) {
@@ -74,7 +74,7 @@ impl MessageExecutor {
         })
     }
 
-    /// Succeeds if any recipient gets the mail: without a task, nothing records who has it already.
+    /// Sends the mail once, without a task. It succeeds if any recipient gets the mail, because nothing records who has it already.
     pub(super) async fn mail_once(
         &self,
         action: &EmailAction,
@@ -119,7 +119,7 @@ impl MessageExecutor {
 
 /// The recipients that have not got the mail yet. The task's checkpoint stores their positions among all recipients.
 struct Undelivered {
-    /// They are tried again.
+    /// These recipients will be tried again.
     later: Vec<Address>,
     /// The server has refused them permanently.
     never: Vec<Address>,
@@ -180,7 +180,7 @@ async fn compose(
         .from(from)
         .subject(message.title.replace(char::is_control, " "));
     for to in &action.to {
-        // Older releases have stored addresses without reading them.
+        // An address may be invalid, because older releases stored addresses without parsing them.
         match mailbox(to) {
             Ok(to) => mail = mail.to(to),
             Err(error) => output.note(&error.to_string()),

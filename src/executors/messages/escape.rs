@@ -7,7 +7,7 @@ use super::message::Message;
 /// A zero-width space, which breaks up a mention, a link or a tag. Unlike a backslash, it does not show in a code block.
 const BREAK: char = '\u{200b}';
 
-/// The message with values that the service shows as they are. What a template writes itself keeps its meaning.
+/// Escapes the values in a message, so that the service shows them literally. Markup that a template writes itself keeps its meaning.
 pub(super) fn message(preset: Option<Preset>, mut message: Message) -> Message {
     let Message { title, text: lines, description, labels, params, details, alerts, .. } = &mut message;
     let of_details = details
@@ -40,7 +40,7 @@ pub(super) fn text(preset: Option<Preset>, text: &str) -> String {
             '<' if is_like_slack => escaped.push_str("&lt;"),
             '>' if preset == Preset::Slack => escaped.push_str("&gt;"),
             '`' if preset == Preset::Mattermost => escaped.push('\''),
-            // Addresses of mail stay whole.
+            // An `@` after a letter or digit is not escaped, so that mail addresses stay intact.
             '@' if is_like_slack && !before.is_alphanumeric() => escaped.extend([character, BREAK]),
             ']' if has_markdown_links && "([:".contains(next) => escaped.extend([character, BREAK]),
             '<' if !" =".contains(next) => escaped.extend([character, BREAK]),

@@ -24,7 +24,7 @@ impl Message {
         let mut firing = self.alerts.iter().filter(|alert| alert.status == "firing");
         let (Some(newest), Some(first_firing)) = (self.alerts.first(), firing.next()) else { return };
         let more = firing.count() + self.alerts_left_out as usize;
-        // A pager shows the title as that of an open alert.
+        // A pager always gets the title of a firing alert, because it shows the title on an open alert.
         let action = receiver.and_then(|name| state.action(name));
         let is_for_pager = action.is_some_and(|action| {
             matches!(&action.kind, ActionKind::Webhook(webhook) if webhook.properties().reader == MessageReader::Pager)
@@ -38,7 +38,7 @@ impl Message {
     }
 }
 
-/// `more` counts the other alerts that fire.
+/// Builds the title for an alert that fires. `more` counts the other alerts that fire.
 fn about_firing(notification: &Notification, alert: &Alert, more: usize) -> String {
     let firing = Named { count: 1, nodes: Vec::from_iter(alert.host.clone()) };
     let flaps = match &alert.host {
@@ -51,7 +51,7 @@ fn about_firing(notification: &Notification, alert: &Alert, more: usize) -> Stri
     format!("{}: {}{more}", one.title(), summary(alert))
 }
 
-/// `end` is that of the alert's incident, and `lasting` counts the alerts that still fire.
+/// Builds the title for an alert that has ended. `end` says how its incident ended, and `lasting` counts the alerts that still fire.
 fn about_end(notification: &Notification, alert: &Alert, end: Option<IncidentEnd>, lasting: usize) -> String {
     let (_, trigger) = &notification.source;
     let how = match end {

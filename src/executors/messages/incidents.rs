@@ -31,7 +31,7 @@ pub(super) struct Incident {
     pub(super) duration: Span,
     /// What has become of its last repair, in words.
     pub(super) repair: Option<String>,
-    /// The last lines that this has printed.
+    /// The last lines that the last repair has printed.
     pub(super) output: String,
     /// Who has acknowledged or closed it, with the note.
     pub(super) remark: Option<String>,

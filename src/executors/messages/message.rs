@@ -13,18 +13,18 @@ use super::alerts::{self, Alert};
 use super::failures;
 use super::incidents::{Incident, first_lines_of_evidence};
 
-/// For how many alerts or failures the text has more than one line.
+/// The text explains at most this many alerts or failures with more than one line.
 const EXPLAINED_MAX: usize = 3;
 const TIME: &str = "%b %d %H:%M:%S UTC";
 
 /// One message. Its fields are the variables of templates, and the body of a webhook without a preset.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Message {
-    /// The same for each attempt to send it.
+    /// Identifies the message. It is the same for each attempt to send it.
     pub(super) id: String,
-    /// The same for all messages from a first firing to the recovery.
+    /// Identifies the incident. It is the same for all messages from the first firing to the recovery.
     pub(super) incident: String,
-    /// The same for all messages of which a later one replaces the earlier ones. Pagers keep one alert for each.
+    /// Messages that replace each other have the same key. Pagers keep one alert for each key.
     pub(super) key: String,
     /// `firing`, `recovered`, `failed`, `waiting`, or `info` if no trigger and no failure is behind it.
     pub(super) status: &'static str,
@@ -32,7 +32,7 @@ pub(super) struct Message {
     pub(super) occasion: &'static str,
     /// A one-line summary.
     pub(super) title: String,
-    /// All the rest, in lines of plain text.
+    /// Everything except the title, as lines of plain text.
     pub(super) text: String,
     /// When the control plane decided to send it.
     pub(super) at: Time,
@@ -44,19 +44,19 @@ pub(super) struct Message {
     pub(super) cluster: Option<Name>,
     /// The description of the trigger or schedule.
     pub(super) description: String,
-    /// Its labels.
+    /// The labels of the trigger or schedule.
     pub(super) labels: BTreeMap<String, String>,
-    /// All that fires.
+    /// All alarms that are firing.
     pub(super) firing: Hosts,
     /// What has recovered since the last message.
     pub(super) recovered: Hosts,
-    /// What has begun to flap since then.
+    /// The alarms that have begun to flap since the last message.
     pub(super) flapping: Hosts,
     /// The first few firings or failures.
     pub(super) details: Vec<Detail>,
     /// The first 100 alerts: those that have begun or ended, and then the others that fire.
     pub(super) alerts: Vec<Alert>,
-    /// How many more there are.
+    /// The number of alerts that did not fit into `alerts`.
     pub(super) alerts_left_out: u32,
     /// The incidents of those alerts.
     pub(super) incidents: Vec<Incident>,
@@ -83,7 +83,7 @@ pub(super) struct AlertFacts {
     pub(super) since: Time,
     /// The labels that Alertmanagers get. They are the same for all messages of an incident.
     pub(super) labels: BTreeMap<String, String>,
-    /// Whether Alertmanagers get it again while it lasts. Not before all peers are upgraded.
+    /// Whether the alert is resent to Alertmanagers while it lasts. This is false until all peers are upgraded.
     pub(super) is_sent_again: bool,
     /// Whether its trigger has an expression, or is built in.
     pub(super) is_of_expression: bool,
@@ -97,9 +97,9 @@ pub(super) struct AlertFacts {
 /// Some alarms of a trigger.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Hosts {
-    /// How many there are.
+    /// The number of alarms.
     pub(super) count: u32,
-    /// The names of the first 200.
+    /// The host names of the first 200 alarms.
     pub(super) hosts: Vec<Name>,
 }
 
@@ -114,9 +114,9 @@ pub(super) struct Detail {
     pub(super) at: Time,
     /// The counter that made the trigger fire.
     pub(super) counter: Option<String>,
-    /// Its instance.
+    /// The instance of the counter that made the trigger fire.
     pub(super) instance: Option<String>,
-    /// Its values from half an hour before, oldest first: at most 60.
+    /// At most 60 values of the counter, starting half an hour before, oldest first.
     pub(super) values: Vec<f64>,
     /// The run that the firing started, or that has failed.
     pub(super) run: Option<u64>,
@@ -132,7 +132,7 @@ impl Message {
     /// The message that a task sends, without `params`. `None` if its run is gone.
     pub(super) fn of(state: &State, task: &Task) -> Option<Message> {
         let run = state.run(task.run)?;
-        // After a restore, numbers of tasks are used again.
+        // The id includes the run's creation time, because task numbers are used again after a restore.
         let id = format!("{}-{}", run.created.0, task.id.0);
         let (title, text) = match (&run.cause, run.steps.len()) {
             (rscaler_model::Cause::Person(_), 1) => {
@@ -235,7 +235,7 @@ impl Message {
     /// The last message of an incident, to be sent again without a run.
     pub(super) fn again(state: &State, announcement: &Announcement) -> Message {
         let mut notification = announcement.message.clone();
-        // An alert has no graph.
+        // The series are dropped, because a resent alert has no graph.
         notification.details.iter_mut().for_each(|detail| detail.series = None);
         let mut message = Message {
             at: announcement.at.into(),
@@ -294,12 +294,13 @@ impl Message {
             Occasion::Step => "step",
             Occasion::GaveUp => "gave-up",
         };
-        // No recovery closes these. With the key of an alert that somebody has acknowledged, they would page nobody.
+        // These messages get their own key. No recovery closes them, and with the key of an acknowledged alert they would page nobody.
         let single = [self.occasion, self.status]
             .into_iter()
             .find(|word| ["failed", "waiting", "gave-up", "step"].contains(word));
         self.key = match single {
-            // The runs for hosts that fire together begin in the same millisecond, and a run may have several such steps.
+            // The key includes the message's id, because the runs for hosts that fire together begin in the same millisecond, and a run
+            // may have several such steps.
             Some("step") => format!("rscaler-step-{kind}-{name}-{}", self.id),
             // A failed repair lists alerts only if it belongs to the key of their incidents.
             Some(word) if self.alerts.is_empty() => format!("rscaler-{word}-{}", self.incident),
@@ -362,7 +363,7 @@ impl Message {
                 .and_then(|series| series.instance.as_deref())
                 .map(str::to_string),
             values: detail.series.as_ref().map_or_else(Vec::new, |series| {
-                // A firing may be days old, and then its end tells more than its beginning.
+                // Only recent samples are used. A firing may be days old, and then its end says more than its beginning.
                 let from = detail.at.0.max(self.at.0.0 - 1_800_000) - 1_800_000;
                 outline(&state.samples_since(series, Timestamp(from)))
             }),
@@ -492,7 +493,8 @@ impl Message {
         let since = if alert.is_some_and(|alert| alert.status == "firing") { "Since " } else { "" };
         let incident =
             self.incidents.iter().find(|incident| self.first_alert_position(incident) == Some(position));
-        // The first alert of an incident has held since that began, which is before the end of its `for`.
+        // The only alert of an incident gets the incident's start time. Its condition has held since then, which is before the end of its
+        // `for`.
         let at =
             incident.filter(|incident| self.has_single_alert(incident)).map_or(at, |incident| incident.began);
         let at = match alert {

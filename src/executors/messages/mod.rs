@@ -61,7 +61,7 @@ impl MessageExecutor {
 
     fn refused(&self, refusal: Refusal, work: &Work) -> Ending {
         let result = match &refusal {
-            // Older peers could not read the other results.
+            // The result is `Failed` until all peers are upgraded, because older peers could not read the other results.
             _ if !self.0.read(|state| state.tracks_deliveries()) => EndingResult::Failed,
             Refusal::Temporary(_) => EndingResult::Failed,
             Refusal::Permanent(_) => EndingResult::Refused,
@@ -80,7 +80,7 @@ enum Refusal {
     /// The receiver would refuse the same request again. The message waits for a correction, and holds back no later one.
     #[error("{0}")]
     Permanent(String),
-    /// The receiver asks for a pause, which costs no attempt.
+    /// The receiver asks for a pause. This does not count as an attempt.
     #[error("{0}")]
     Busy(String, Duration),
 }

@@ -8,7 +8,7 @@ use super::receiver::Receiver;
 use super::{alertmanager, escape};
 
 pub(super) struct Post {
-    /// What follows the action's address.
+    /// The path that is appended to the action's address.
     pub(super) path: String,
     pub(super) body: Value,
 }

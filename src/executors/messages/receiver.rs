@@ -17,7 +17,7 @@ use crate::OutputSink;
 /// masked.
 const SHOWN_BYTES_MAX: usize = 300;
 const READ_BYTES_MAX: usize = 16 << 10;
-/// The most headers of an answer.
+/// An answer may have at most this many headers.
 const HEADERS_MAX: usize = 1000;
 /// The minimum length of a path segment that is masked as a key. Shorter segments are ordinary words, which an answer may contain.
 const KEY_BYTES_MIN: usize = 16;
@@ -25,7 +25,7 @@ const KEY_BYTES_MIN: usize = 16;
 const FOUND_BYTES_MAX: usize = 8 << 20;
 const LOOK_UP_TIME_MAX: Duration = Duration::from_secs(5);
 
-/// The receiver of an action, with its secrets opened.
+/// The receiver of an action, with its secrets decrypted.
 pub(super) struct Receiver<'a> {
     client: Client,
     base: String,
@@ -60,9 +60,9 @@ impl<'a> Receiver<'a> {
         let tls = rscaler_trust::named(text(action.ca.as_ref())?.as_deref().map(str::as_bytes));
         let client = Client::builder()
             .tls_backend_preconfigured(tls.map_err(|error| anyhow!("`ca`: {error}"))?)
-            // A redirect would take the headers with their keys elsewhere, and the message nowhere.
+            // Redirects are not followed. They would send the headers with their keys to another address, and would lose the message.
             .redirect(redirect::Policy::none())
-            // The status says whether the message was taken. A sloppy header must not make rscaler send it again.
+            // Malformed headers are tolerated, so that they don't make rscaler resend a message that the status shows as accepted.
             .http1_allow_obsolete_multiline_headers_in_responses(true)
             .http1_allow_spaces_after_header_name_in_responses(true)
             .http1_ignore_invalid_headers_in_responses(true)
@@ -153,7 +153,7 @@ fn keys_in(url: &Url) -> Vec<String> {
     written.chain(url.query_pairs().map(|(_, value)| value.into_owned())).collect()
 }
 
-/// The beginning of an answer, in one line: proxies answer with whole pages.
+/// Returns the beginning of an answer as one line, because proxies answer with whole pages.
 fn quoted(answer: &str) -> String {
     answer[..answer.floor_char_boundary(SHOWN_BYTES_MAX)].split_whitespace().collect::<Vec<_>>().join(" ")
 }

@@ -92,7 +92,7 @@ async fn round(handle: &Handle) {
 
 async fn resend(handle: &Handle, action: Name, resending: Resending) {
     let ActionKind::Webhook(webhook) = &resending.action.kind else { return };
-    // A template decides on its own labels and times.
+    // An action with its own `body` is skipped, because its template sets the labels and times itself.
     if webhook.body.is_some() {
         return;
     }
@@ -130,7 +130,7 @@ async fn send(
             .iter()
             .map(|announcement| handle.read(|state| message_to_resend(state, announcement, action)))
             .collect();
-        // Each incident of a trigger would bring all its alerts.
+        // Only one message is kept for each trigger, because the message of each incident would contain all alerts of the trigger.
         messages.dedup_by(|later, earlier| later.alert.series.is_some() && later.trigger == earlier.trigger);
         let id = format!("again-{:016x}", rand::random::<u64>());
         let sent = timeout(BATCH_TIME_MAX, alertmanager::send(&receiver, &id, &messages)).await;

@@ -41,7 +41,7 @@ impl Delivery {
 }
 
 impl Server {
-    /// An error means that no recipient has the mail, or that the answer was lost.
+    /// Sends one mail. An error means that no recipient has the mail, or that the server's answer was lost.
     pub(super) async fn send(
         &self,
         from: &Address,
@@ -51,7 +51,8 @@ impl Server {
         let mut delivery = Delivery::default();
         // Some servers hang up at a recipient that they refuse. Each further connection has at least one recipient less.
         let mut connection = loop {
-            // Even a 5xx is not about this mail yet, and a wrong password can be corrected.
+            // An error while connecting is not permanent, even with a 5xx code: it is not about this mail, and a wrong password can be
+            // corrected.
             let mut connection =
                 self.connect(from).await.map_err(|error| Refusal::Temporary(self.reason(&error)))?;
             let known = delivery.refused.len();
@@ -125,7 +126,7 @@ async fn address(
                 Err(error) => match error.status().map(u16::from) {
                     Some(code) => (error.to_string(), error.is_permanent() && code != 552),
                     None => {
-                        // After a refusal, it is more likely that one which has ended the connection.
+                        // If a recipient was just refused, that refusal has more likely ended the connection than this recipient.
                         if delivery.refused.len() == known {
                             let why = error.to_string();
                             delivery.refused.push(Refused { to: to.clone(), why, is_permanent: false });

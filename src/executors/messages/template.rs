@@ -17,7 +17,7 @@ const MEMORY_BYTES_MAX: u64 = 128 << 20;
 const CPU_SECONDS_MAX: u64 = 2;
 const FILLED_BYTES_MAX: usize = 256 << 10;
 
-/// What a template makes.
+/// The kind of text that a template produces, which decides how values are escaped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) enum Syntax {
     /// Values are written as they are.
@@ -50,7 +50,7 @@ pub(super) enum TemplateError {
     FromChild(String),
 }
 
-/// Like [`fill_in`], in a child process.
+/// Renders a template like [`fill_in`], but in a child process.
 pub(super) async fn fill_in_child_process(
     template: &str,
     syntax: Syntax,
@@ -71,12 +71,12 @@ pub(super) async fn fill_in_child_process(
     answer.map_err(TemplateError::FromChild)
 }
 
-/// The child process.
+/// The main function of the child process.
 pub fn run() -> ExitCode {
     for (resource, most) in
         [(Resource::Data, MEMORY_BYTES_MAX), (Resource::Cpu, CPU_SECONDS_MAX), (Resource::Core, 0)]
     {
-        // It fails if the limit is lower already.
+        // An error is ignored, because this call fails if the limit is already lower.
         let _ = setrlimit(resource, Rlimit { current: Some(most), maximum: Some(most) });
     }
     let mut input = String::new();

@@ -53,7 +53,8 @@ impl MessageExecutor {
         {
             update_priority(&receiver, &path.replace("{key}", &message.key), &message, &body).await?;
         }
-        // Nothing else would close the alert of a test. With a `body`, a person may have meant it.
+        // The alert of a test is closed at once, because nothing else would close it. With a `body` it stays open, because a person may
+        // have intended that.
         if reader == MessageReader::Pager && message.alert.is_test && action.body.is_none() {
             let end = Message { id: format!("{}-end", message.id), status: "recovered", ..message };
             let Post { path, body } = presets::post(action, &end, &receiver);
@@ -77,7 +78,7 @@ async fn update_priority(
     receiver.send(Method::PUT, path, &id, json!({"priority": priority}).to_string()).await.map(drop)
 }
 
-/// What the action's `body` makes of the message. `None` if the usual body is sent.
+/// Renders the action's `body` template for the message. Returns `None` if the default body is to be sent.
 async fn own_body(
     action: &WebhookAction,
     message: &Message,

@@ -24,7 +24,7 @@ use self::git::Checkout;
 use super::preparation::{Reasons, while_wanted};
 use super::{Executor, Work, ending};
 
-/// How many repositories a peer fetches at the same time. Each may take the memory of a whole project.
+/// A peer fetches at most this many repositories at the same time, because each fetch may need as much memory as a whole project.
 const FETCHES_MAX: usize = 4;
 
 const BUSY: &str = "another task has been waiting for the git server all this time";
@@ -319,7 +319,7 @@ const FETCHING: Reasons = Reasons {
 impl Executor<SyncProjectAction> for ProjectExecutor {
     async fn execute(&self, SyncProjectAction { project }: &SyncProjectAction, work: &Work) -> Ending {
         let syncing = async {
-            // The rest of the time is for recording a failure.
+            // The remaining time is reserved for recording a failure.
             let until = Instant::now() + work.deadline.saturating_duration_since(Instant::now()) * 9 / 10;
             let fetch_lock = self.fetch_lock(project);
             let _guard = timeout_at(until, fetch_lock.lock()).await.map_err(|_| anyhow!(BUSY))?;

@@ -38,17 +38,17 @@ macro_rules! programs {
 /// The Ruby programs that `apply.sh` starts.
 const PROGRAMS: &[(&str, &str)] = programs!["apply" "environment" "facts/action" "faster_facts" "input" "lock" "log" "message" "output" "report" "settings" "stop"];
 
-/// The name of a manifest that is the text of its action.
+/// The file name for a manifest whose text is given directly in the action.
 const MANIFEST: &str = "manifest.pp";
 
-/// The archive of a step's project. Empty until its first task on this peer has made it.
+/// The packed archive of a step's project. It is empty until the step's first task on this peer has built it.
 type Packed = OnceCell<Vec<u8>>;
 
 pub(super) struct PuppetExecutor {
     command: CommandExecutor,
-    /// Installs Puppetfiles.
+    /// The Python interpreter that is used to install the modules of Puppetfiles.
     python: Option<Python>,
-    /// By run and step, as long as one of its tasks runs.
+    /// The packed projects, by run and step. Each is kept as long as one of the step's tasks runs.
     packed: Mutex<HashMap<(RunId, u32), Weak<Packed>>>,
 }
 
@@ -66,7 +66,7 @@ impl PuppetExecutor {
         packed
     }
 
-    /// The standard input for the node. `None` for a test, which has succeeded then.
+    /// Builds the standard input for the node. Returns `None` if the action is only tested; the test has then succeeded.
     async fn prepare(
         &self,
         action: &PuppetAction,
@@ -146,7 +146,7 @@ impl Executor<PuppetAction> for PuppetExecutor {
     }
 }
 
-/// The archive for `apply.sh`, which describes it.
+/// Builds the archive that `apply.sh` reads. That script describes its format.
 fn input(
     handle: &Handle,
     run: RunId,
@@ -154,7 +154,7 @@ fn input(
     project: Option<&[u8]>,
 ) -> anyhow::Result<Vec<u8>> {
     let mut archive = tar::Builder::new(Vec::new());
-    // Neither manifests nor files can be secrets.
+    // Nothing needs to be masked, because neither manifests nor files can be secrets.
     let content = |value: &Value| rscaler_inventory::bytes_in(handle, run, value, |_| ());
     for (path, program) in PROGRAMS {
         append(&mut archive, path, program.as_bytes())?;

@@ -17,7 +17,7 @@ use rscaler_sandbox::{Confinement, Script};
 
 const INSTALLER: &str = include_str!("python/puppetfile.py");
 const PUPPETFILE: &str = "Puppetfile";
-/// Each task that runs has a copy of the archive in memory.
+/// The size limit of the archive. It is needed because each running task has a copy of the archive in memory.
 const PACKED_BYTES_MAX: usize = 128 << 20;
 
 /// Returns the directory with the modules that the Puppetfile lists, and that the project does not have itself.

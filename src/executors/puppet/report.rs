@@ -58,7 +58,7 @@ impl Report {
             }));
         }
         for resource in self.resources {
-            // With `noop`, this is what would change.
+            // A pending resource is shown as changed, because with `noop` it is one that would change.
             let status = if resource.state == "pending" { "changed" } else { &resource.state };
             output.result(json!({
                 "subject": format!("{}[{}]", resource.kind, resource.title),

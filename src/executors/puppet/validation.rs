@@ -9,7 +9,7 @@ use crate::{OutputSink, inspection};
 use rscaler_sandbox::{Confinement, Script};
 
 const PROGRAM: &str = include_str!("ruby/validate.rb");
-/// The packages of Puppet and OpenVox have their own Ruby here.
+/// The packages of Puppet and OpenVox install their own Ruby in this directory.
 const OWN_PREFIX: &str = "/opt/puppetlabs/puppet";
 
 /// Checks the syntax of the manifests, templates and data, without contacting a host.

@@ -1,9 +1,9 @@
-//! Reads a requirements file of pip with those that it includes, so that one text says what is to be installed.
+//! Reads a pip requirements file and the files that it includes, and merges them into one text that says what to install.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The packages that rscaler's own code builds on. They stay the versions that it is tested with.
+/// The packages that rscaler's own code depends on. They stay at the versions that rscaler is tested with.
 pub(super) const OWN: [&str; 9] = [
     "fabric",
     "fabric2",
@@ -15,7 +15,7 @@ pub(super) const OWN: [&str; 9] = [
     "ansible-core",
     "ansible-base",
 ];
-/// The size of all files. The text has to fit into a variable.
+/// All requirements files together may have at most this many bytes, because the merged text must fit into an environment variable.
 const BYTES_MAX: usize = 120 << 10;
 const FILES_MAX: usize = 32;
 /// Where `install.py` puts its copy of the project. pip expands the variable.
@@ -42,7 +42,7 @@ pub(super) struct Requirements {
     pub constraints: Vec<String>,
     /// The requested packages that are skipped because they are in [`OWN`].
     pub left_out: Vec<String>,
-    /// Whether a line names files of the project. The result then depends on all of them.
+    /// Whether a line names files of the project. The installation then depends on all files of the project.
     pub has_paths: bool,
     files: usize,
 }
@@ -94,10 +94,12 @@ impl Requirements {
                 && let Ok(inside) = links.strip_prefix(root)
                 && links.exists()
             {
-                // pip looks next to the file first, but it gets these lines in another one.
+                // The path is rewritten, because pip looks for it next to the requirements file first, and it gets these lines in a
+                // different file.
                 self.add_line(&format!("--find-links '{COPY}/{}'", inside.display()), is_constraint);
             } else if !line.is_empty() {
-                // A package that is only linked would be gone with the copy that it was installed from.
+                // The `-e` option is dropped. An editable package is only linked, so it would disappear with the copy that it was
+                // installed from.
                 self.add_line(option(&line, "-e", "--editable").unwrap_or(&line), is_constraint);
             }
         }
@@ -110,13 +112,13 @@ impl Requirements {
             if rest.starts_with('/') { String::new() } else { name.to_lowercase().replace(['_', '.'], "-") };
         let first_word = line.split(' ').next().unwrap_or(line);
         let lines = if is_constraint { &mut self.constraints } else { &mut self.packages };
-        // If one package has a hash, pip wants a fixed version and a hash for all.
+        // The package `ansible` is left out if it has a hash, because pip would then require a fixed version and a hash for all packages.
         if OWN.contains(&name.as_str()) || name == "ansible" && line.contains("--hash") {
             if !is_constraint {
                 self.left_out.push(first_word.to_string());
             }
         } else if name == "ansible" {
-            // It brings collections. pip chooses those that fit this peer's Ansible.
+            // The package `ansible` brings collections. Its version is dropped, so that pip chooses one that fits this peer's Ansible.
             if !is_constraint && !rest.is_empty() {
                 self.left_out.push(first_word.to_string());
             }
@@ -142,7 +144,7 @@ fn is_path(word: &str) -> bool {
                 || [".whl", ".gz", ".zip"].iter().any(|extension| word.ends_with(extension)))
 }
 
-/// The text of a file. `pip freeze >requirements.txt` writes UTF-16 in PowerShell, and pip reads that.
+/// Decodes the text of a file. It accepts UTF-16 as pip does, because `pip freeze >requirements.txt` writes that in PowerShell.
 fn decode(bytes: &[u8]) -> String {
     let unit: fn([u8; 2]) -> u16 = match bytes {
         [0xff, 0xfe, ..] => u16::from_le_bytes,

@@ -40,7 +40,7 @@ impl Workspace {
                 .find(|path| path.is_file()),
         };
         let Some(file) = file else { return Ok(runtime) };
-        // Paths such as `-e .` begin where a person would start pip, not where the file is.
+        // Paths such as `-e .` are relative to the directory in which a person would start pip, not to the requirements file.
         let start =
             Path::new(if file.starts_with(self.directory()) { action.directory.as_str() } else { "" });
         let shown = file.strip_prefix(&root).unwrap_or(&file).display().to_string();
@@ -72,7 +72,7 @@ impl Workspace {
         Ok(Runtime { interpreter, read: runtime.read.into_iter().chain([directory]).collect() })
     }
 
-    /// What to say if the project lists its packages only in a file that is not installed.
+    /// Returns a note for the user if the project lists its packages only in a file that rscaler does not install from.
     pub(super) fn note_on_other_list(&self) -> Option<String> {
         let (action, _) = self.project.as_ref()?;
         let places = [self.directory(), self.files()];
@@ -109,7 +109,7 @@ fn file_contains(path: &Path, mark: &str) -> bool {
     std::fs::read_to_string(path).is_ok_and(|text| text.contains(mark))
 }
 
-/// The settings of pip on this machine, and the certificates and directories of packages that they name.
+/// Returns the paths of pip's settings on this machine, and of the certificates and package directories that those settings name.
 pub(super) fn pip_files() -> Vec<PathBuf> {
     let own = std::env::var("PIP_CONFIG_FILE").ok();
     let mut values: Vec<String> = own.into_iter().chain([PIP_SETTINGS.to_string()]).collect();

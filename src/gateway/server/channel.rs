@@ -1,5 +1,5 @@
-//! One channel of a client, with flow control in both directions: the client may send as much as was used, and gets as much as
-//! it asked for.
+//! One channel of a client, with flow control in both directions. The client may send more only as its data is consumed, and it receives
+//! only as much as it has asked for.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use super::packet::Writer;
 use super::wire::{Fields, Message, kind};
 use super::{DATA_MAX, Error};
 
-/// How many bytes a client may send before they are used.
+/// How many bytes a client may send ahead, before any of them is consumed.
 pub(super) const WINDOW: u32 = 512 * 1024;
 /// How many requests may wait. A client sends one for each environment variable.
 const REQUESTS_MAX: usize = 64;
@@ -28,11 +28,11 @@ pub(crate) type Requests = mpsc::Receiver<Request>;
 /// A request of the client. The SSH library has the types for them.
 pub(crate) struct Request {
     pub(crate) message: ChannelMsg,
-    /// Its share of [`REQUESTS_BYTES_MAX`].
+    /// The part of [`REQUESTS_BYTES_MAX`] that this request occupies until it is dropped.
     _room: OwnedSemaphorePermit,
 }
 
-/// The side that talks to the client.
+/// The half of a channel that sends messages to the client.
 pub(crate) struct Channel {
     /// The number that the client gave the channel.
     pub(super) theirs: u32,
@@ -41,7 +41,7 @@ pub(crate) struct Channel {
     state: Arc<watch::Sender<State>>,
 }
 
-/// The side that receives the client's messages. When it is dropped, the channel is closed.
+/// The half of a channel that receives the client's messages. When it is dropped, the channel is closed.
 pub(super) struct Incoming {
     theirs: u32,
     state: Arc<watch::Sender<State>>,
@@ -61,7 +61,7 @@ struct State {
     is_closed: bool,
     /// Whether the client drops all further output, for example because the program that read it has ended.
     ignores_output: bool,
-    /// Its share of the limits on the number of channels, until it is closed.
+    /// The permits that count this channel against the limits on the number of channels. They are released when it is closed.
     place: Vec<OwnedSemaphorePermit>,
 }
 
@@ -89,7 +89,7 @@ pub(super) fn open(
         place,
     }));
     let (send, requests) = mpsc::channel(REQUESTS_MAX);
-    // The client may name any size, but a packet is held in memory as a whole.
+    // The packet size is limited, because the client may name any size and each packet is held in memory as a whole.
     let data_max = data_max.clamp(1, DATA_MAX);
     let channel = Channel { theirs, data_max, writer, state: Arc::clone(&state) };
     let room = Arc::new(Semaphore::new(REQUESTS_BYTES_MAX));
@@ -130,7 +130,7 @@ impl Incoming {
                     self.state.send_modify(|state| state.ignores_output = true);
                     return Ok(None);
                 }
-                // The size of the message is below `packet::PACKET_MAX`.
+                // The cast is safe, because the size of the message is below `packet::PACKET_MAX`.
                 let room = Arc::clone(&self.room).try_acquire_many_owned(fields.0.len() as u32);
                 let is_taken = match (request(name, wants_answer, fields)?, room) {
                     (Some(message), Ok(room)) => {
@@ -185,7 +185,7 @@ fn request(name: &str, want_reply: bool, mut fields: Fields<'_>) -> Result<Optio
     }))
 }
 
-/// A list of pairs: the mode in a byte, its value in four. It ends with a zero byte.
+/// Parses the terminal modes. Each is one byte for the mode and four for its value, and a zero byte ends the list.
 fn terminal_modes(list: &[u8]) -> Result<Vec<(Pty, u32)>, Error> {
     let mut fields = Fields(list);
     let mut modes = Vec::new();
@@ -231,7 +231,7 @@ impl Channel {
         let mut more = 0;
         self.state.send_if_modified(|state| {
             let unused = WINDOW - state.may_receive - state.input.len() as u32;
-            // Not for each key that somebody presses.
+            // The window is enlarged only in big steps, so that not every key press causes a message.
             if unused >= WINDOW / 4 {
                 more = unused;
                 state.may_receive += unused;

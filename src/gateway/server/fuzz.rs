@@ -27,7 +27,7 @@ use super::{Channel, Client, Error, Gone, HELLO, HostKey, Opening};
 pub(super) const PLACES: usize = 4;
 /// The server refuses the channel to which the client gives this number.
 pub(super) const REFUSED: u32 = 0;
-/// It accepts this one, and leaves its input and requests unused. All others get their input back.
+/// The server accepts the channel with this number, but never reads its input or its requests. All other channels echo their input.
 pub(super) const STUCK: u32 = 1;
 /// One input sends at most this many messages and bytes: enough to go beyond each limit of a channel.
 const MESSAGES_MAX: usize = 1024;
@@ -66,7 +66,7 @@ fn after_keys(list: &[u8], room: usize) {
     let receive = async {
         loop {
             match reader.next().await {
-                // The list has led to new keys, which this side does not know.
+                // The messages have caused a new key exchange, and this side does not know the new keys.
                 Ok(message) if message[0] == kind::NEWKEYS => break,
                 Ok(_) => {}
                 Err(Error::Closed) => break,
@@ -168,7 +168,7 @@ pub(super) fn connect(room: usize, places: &Arc<Semaphore>) -> (Client, Caller) 
 }
 
 impl Caller {
-    /// No message of the server may be on its way.
+    /// Exchanges keys with the server. No message from the server may be in transit when this is called.
     pub(super) async fn exchange_keys(&mut self) {
         let random = SystemRandom::new();
         let ours = offer(&random).unwrap();

@@ -17,7 +17,7 @@ const EXCHANGES: &str = "curve25519-sha256,curve25519-sha256@libssh.org";
 const HOST_KEYS: &str = "ssh-ed25519";
 const CIPHERS: [(&str, &Algorithm); 2] =
     [("aes128-gcm@openssh.com", &AES_128_GCM), ("aes256-gcm@openssh.com", &AES_256_GCM)];
-/// Not used, because the ciphers authenticate the packets. But some clients insist on a common one.
+/// These MACs are never used, because the ciphers authenticate the packets. They are offered because some clients require a common MAC.
 const MACS: &str = "hmac-sha2-256,hmac-sha2-256-etm@openssh.com";
 
 /// The key with which a gateway identifies itself to its clients.

@@ -53,7 +53,7 @@ const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Why the connection to a client ended.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Error {
-    /// The client closed it.
+    /// The client closed the connection.
     #[error("closed by the client")]
     Closed,
     #[error("the client sent something that is not valid in SSH at this point")]
@@ -74,7 +74,7 @@ pub(super) struct Client {
     parties: Parties,
     channels: HashMap<u32, Incoming>,
     last_number: u32,
-    /// Limit the number of channels.
+    /// These semaphores limit the number of channels. A channel needs a permit from each.
     places: Vec<Arc<Semaphore>>,
 }
 

@@ -41,7 +41,7 @@ pub(super) struct Reader {
     stream: Box<dyn AsyncRead + Send + Unpin>,
     /// What was read from the stream but is not used yet.
     buffer: BytesMut,
-    /// `None` until the first key exchange is done.
+    /// The decryption key. It is `None` until the first key exchange is done.
     pub(super) key: Option<Key>,
 }
 
@@ -119,7 +119,7 @@ pub(super) struct Writer {
     stream: Box<dyn AsyncWrite + Send + Unpin>,
     /// Encrypted packets that are not written yet.
     pending: BytesMut,
-    /// `None` until the first key exchange is done.
+    /// The encryption key. It is `None` until the first key exchange is done.
     pub(super) key: Option<Key>,
 }
 
@@ -138,7 +138,7 @@ impl Writer {
         self.flush().await?;
         let Message(message) = message;
         let block = if self.key.is_some() { 16 } else { 8 };
-        // Only without a key does the length field count for the size of the blocks.
+        // The length field counts towards the block alignment only while there is no key.
         let counted = message.len() + if self.key.is_some() { 1 } else { 5 };
         let padding = (counted + PADDING_MIN).next_multiple_of(block) - counted;
         let head = ((1 + message.len() + padding) as u32).to_be_bytes();
@@ -156,7 +156,7 @@ impl Writer {
 
     async fn flush(&mut self) -> Result<(), Error> {
         self.stream.write_all_buf(&mut self.pending).await?;
-        // Streams with TLS have a buffer of their own.
+        // A flush is needed, because streams with TLS have a buffer of their own.
         self.stream.flush().await?;
         Ok(())
     }

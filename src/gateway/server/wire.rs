@@ -90,7 +90,7 @@ impl Message {
 
     pub(super) fn bytes(self, bytes: impl AsRef<[u8]>) -> Message {
         let bytes = bytes.as_ref();
-        // Nothing that this server sends is near 4 GiB.
+        // The cast is safe, because nothing that this server sends is near 4 GiB.
         self.number(bytes.len() as u32).raw(bytes)
     }
 

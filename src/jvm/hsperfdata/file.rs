@@ -10,9 +10,9 @@ const MAGIC: [u8; 4] = [0xca, 0xfe, 0xc0, 0xc0];
 const MAJOR_VERSION: u8 = 2;
 const PROLOGUE_BYTES: usize = 32;
 const ENTRY_HEAD_BYTES: usize = 20;
-/// A JVM has some hundred entries.
+/// A file may have at most this many entries. A real JVM has some hundred.
 const ENTRIES_MAX: usize = 10_000;
-/// Longer texts are class paths and arguments, which are of no use here.
+/// Only texts up to this length are used. Longer ones are class paths and arguments, which are not needed.
 const TEXT_BYTES_MAX: usize = 128;
 
 /// Why a file can't be read. No message quotes it, because it has the JVM's arguments, and so perhaps passwords.

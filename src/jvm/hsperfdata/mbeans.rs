@@ -15,9 +15,9 @@ pub(super) struct Process {
     pub(super) files_max: Option<f64>,
 }
 
-/// Linux reports 100 ticks a second on every processor that runs Java.
+/// The length of a CPU tick. Linux reports 100 ticks a second on every processor that runs Java.
 const NANOSECONDS_PER_TICK: f64 = 1e7;
-/// What JMX says for a pool without a limit of its own.
+/// The value that JMX reports for a memory pool without a limit of its own.
 const NO_LIMIT: f64 = -1.0;
 
 /// The garbage collectors, which each lay out the heap in their own way.
@@ -41,7 +41,7 @@ struct Usage {
 struct Mbeans<'a> {
     counters: &'a Counters<'a>,
     request: &'a Request,
-    /// 8 for `1.8.0_472`.
+    /// The major version of Java, such as 8 for `1.8.0_472`.
     java: u32,
     answer: Answer,
 }
@@ -218,7 +218,7 @@ impl Mbeans<'_> {
         self.add("Memory", "", &attributes);
     }
 
-    /// `None` if a counter is missing.
+    /// Adds the MBeans of the heap. Returns `None` if a counter is missing.
     fn heap(&mut self, collector: Collector) -> Option<()> {
         let old = self.space(1, 0)?;
         let names = match collector {

@@ -24,7 +24,7 @@ use self::mbeans::Process;
 use super::address::SshHost;
 use super::error::{Fault, FaultKind};
 
-/// Enough for the largest file in Base64, and for the stacks of some thousand threads.
+/// The limit for a script's output. It is enough for the largest file in Base64, and for the stacks of some thousand threads.
 const OUTPUT_BYTES_MAX: usize = 8 << 20;
 const LIMITS: CheckLimits =
     CheckLimits { kept_bytes: OUTPUT_BYTES_MAX, output_bytes_max: OUTPUT_BYTES_MAX as u64 };
@@ -32,7 +32,7 @@ const KEY_BYTES_MAX: usize = 200;
 /// The exit code with which a script asks to be run again with the profile's sudo.
 const NEEDS_ROOT: i32 = 6;
 
-/// Asks sudo what it allows, so that root gets no mail about a refusal.
+/// Shell code that first asks sudo what it allows, so that root gets no mail about a refused command.
 const SUDO: &str = include_str!("../../../api/documents/packs/evidence/sudo.sh");
 
 /// A JVM that is known by its process.
@@ -40,11 +40,11 @@ pub(super) struct Hsperfdata {
     pool: Pool,
     host: Arc<SshHost>,
     process: String,
-    /// The key of the use of sudo that worked in the last run. The script need not ask sudo about it again.
+    /// Identifies the sudo command that worked in the last run, so that the script need not ask sudo about it again.
     last_allowed: Mutex<String>,
     /// Whether the last reading has succeeded with the profile's sudo.
     needs_root: AtomicBool,
-    /// The process of the last reading, or 0. Of several that match, it is preferred.
+    /// The process id of the last reading, or 0. If several processes match, this one is preferred.
     last_pid: AtomicU64,
 }
 
@@ -111,7 +111,7 @@ impl Hsperfdata {
         timeout(limit, Box::pin(run)).await.map_err(|_| late(limit))?
     }
 
-    /// With `has_password`, the script may end with [`NEEDS_ROOT`]. It never gets the password itself.
+    /// Runs a script as the login user. With `has_password`, the script may end with [`NEEDS_ROOT`]. It never gets the password itself.
     async fn run_as_login(&self, script: &str, has_password: bool, limit: Duration) -> Result<Ran, Fault> {
         let script = format!("has_password={}\n{script}", u8::from(has_password));
         let attempts = self.pool.refusals().begin(&self.host.node, &script);
@@ -224,7 +224,7 @@ fn script(process: &str, task: &str) -> String {
     format!("script={}\neval \"$script\"", shell_word(&format!("{values}\n{code}")))
 }
 
-/// A regular expression in which only `*` has a meaning.
+/// Converts the text to a regular expression. Only `*` has a special meaning in the text.
 fn pattern(process: &str) -> String {
     let mut pattern = String::new();
     for c in process.chars() {

@@ -56,8 +56,8 @@ impl Jolokia {
         Ok(json!({"matched": matched, "mbeans": mbeans, "next": next}))
     }
 
-    /// The descriptions of MBeans, or `None` for those that are gone. If one may have made the whole POST fail, each is requested
-    /// alone.
+    /// Returns the descriptions of MBeans, with `None` for those that are gone. If one MBean may have made the whole POST fail, each is
+    /// requested alone.
     pub(super) async fn descriptions(
         &self,
         names: &[&str],

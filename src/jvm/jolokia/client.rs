@@ -27,7 +27,7 @@ use crate::tunnel;
 
 const ANSWER_BYTES_MAX: usize = 16 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A firewall may have forgotten a connection that was idle for longer.
+/// A connection is not reused after it was idle for this long, because a firewall may have forgotten it.
 const IDLE_MAX: Duration = Duration::from_secs(90);
 
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -43,7 +43,7 @@ pub(super) struct Client {
 
 struct Connection {
     sender: SendRequest<Full<Bytes>>,
-    /// Does the reading and writing. Dropping it closes the connection.
+    /// The task that reads and writes the connection. Dropping it closes the connection.
     _driver: JoinSet<()>,
 }
 
@@ -97,7 +97,7 @@ impl Client {
         let mut frames = answering.response.into_body();
         let mut body = Vec::new();
         while let Some(frame) = frames.frame().await {
-            // An agent breaks off its answer if it fails to write a value.
+            // An incomplete body counts as an exception in the JVM, because an agent aborts its answer if it fails to write a value.
             let frame = frame.map_err(|error| self.fault(FaultKind::Threw, &root_cause(&error)))?;
             let data = frame.into_data().unwrap_or_default();
             if body.len() + data.len() > ANSWER_BYTES_MAX {

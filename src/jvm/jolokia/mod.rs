@@ -42,7 +42,7 @@ const OPTIONS: &str = "ignoreErrors=true&canonicalNaming=false&maxDepth=8&includ
 const POSTS_AT_ONCE: usize = 8;
 /// The prefix of error messages that Jolokia before 2.4.2 returns in place of a value.
 const ERROR: &str = "ERROR: ";
-/// How an agent's refusal of an origin ends.
+/// The end of the message with which an agent refuses a request's origin.
 const ORIGIN_REFUSED: &str = "is not allowed to call this agent";
 
 pub(super) struct Jolokia {
@@ -74,7 +74,7 @@ fn too_many(max: usize, what: &str) -> Fault {
 }
 
 impl Jolokia {
-    /// With `through`, connections start at that node.
+    /// Creates a client. If `through` is set, connections go through that node's SSH connection.
     pub(super) fn new(
         url: &str,
         address: &Address,
@@ -153,7 +153,7 @@ impl Jolokia {
         let request = request.body(json!(requests).to_string().into());
         let request = request.map_err(|error| self.http.fault(FaultKind::Invalid, &error.to_string()))?;
         let exchange = async {
-            // Connecting gives up first, so that an agent that is out of reach is not taken for a slow one.
+            // Connecting has a shorter limit than the request, so that an unreachable agent is not mistaken for a slow one.
             let answering = self.http.send(request, limit.mul_f64(0.9)).await?;
             let status = answering.response.status();
             self.check_status(status)?;

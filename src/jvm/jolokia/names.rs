@@ -14,7 +14,7 @@ pub(crate) fn is_pattern(mbean: &str) -> bool {
     })
 }
 
-/// The part of the name that the pattern leaves open. The same as `Reads.instance` in Java.
+/// Returns the part of the name that the pattern's wildcards match. `Reads.instance` in Java does the same.
 pub(super) fn instance(pattern: &str, name: &str) -> String {
     let name = ObjectName::parse(name);
     let fixed = ObjectName::parse(pattern);

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 /// How an attribute is read.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Form {
-    /// It has only numbers and texts, at any depth.
+    /// The value contains only numbers and strings, at any depth.
     Open,
-    /// Its type is `Object`, as that of the gauges of Kafka and Cassandra. It is read as text, which calls no getter.
+    /// The declared type is `Object`, as for the gauges of Kafka and Cassandra. The value is read as text, which calls no getter.
     Undeclared,
     /// It is an atomic value, which is read through the one getter that does not change it.
     Atomic,
@@ -18,7 +18,7 @@ pub(super) enum Form {
     Entries,
 }
 
-/// One request.
+/// One request for some attributes of one MBean.
 pub(super) struct Part<'a> {
     /// The caller's number for the MBean.
     pub(super) position: usize,
@@ -45,7 +45,8 @@ pub(super) fn form(declared: &str) -> Option<Form> {
     }
 }
 
-/// The same for browsing, which also shows the JDK's collections and its other classes of plain values.
+/// Returns how an attribute of this Java type is read for browsing. Unlike metrics, browsing also shows the JDK's collections and its
+/// other classes of plain values.
 pub(super) fn shown_form(declared: &str) -> Option<Form> {
     if let Some(element) = declared.strip_prefix('[') {
         // An array of objects is `[Ljava.lang.String;`, and one of numbers `[J`.
@@ -70,7 +71,7 @@ pub(super) fn shown_form(declared: &str) -> Option<Form> {
     })
 }
 
-/// Whether Java's `toString` has made a text of composite data, a table or a date.
+/// Whether this text is what Java's `toString` makes of composite data, a table or a date.
 fn is_of_open_data(text: &str) -> bool {
     let words: Vec<_> = text.splitn(7, ' ').collect();
     let is_date =
@@ -120,7 +121,8 @@ impl<'a> Part<'a> {
         }
     }
 
-    /// The values of an answer by their attributes, and a request for those whose text shows that they can be read as they are.
+    /// Returns the values of an answer by attribute. It also returns a second request for the attributes whose text shows that they can
+    /// safely be read as values.
     pub(super) fn values(&self, answer: &Value) -> (Value, Option<Self>) {
         match self.form {
             Form::Open | Form::Entries => (answer.clone(), None),

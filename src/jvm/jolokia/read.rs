@@ -24,7 +24,7 @@ const REFUSED_FOR: Duration = Duration::from_secs(60);
 /// If there are more suspects than this, they are forgotten: their counters may have been deleted.
 const SUSPECTS_MAX: usize = 10_000;
 
-/// The suspects by MBean and attributes. Those that are not read at present have the reason, and until when.
+/// The suspects, by MBean and attributes. A suspect that is currently not read has the reason and the time until which it is skipped.
 pub(super) type Suspects = HashMap<String, Option<(Fault, Instant)>>;
 
 /// The answers for some groups, each with the group's position.
@@ -68,7 +68,7 @@ impl Jolokia {
         let (together, apart) =
             tokio::join!(together, self.read_apart(groups, &suspected, deadline, limit / 2));
         for (at, answer) in &together {
-            // An agent also fails a whole pattern for one MBean that can't be described.
+            // A pattern that has thrown becomes a suspect, because an agent fails a whole pattern if one MBean can't be described.
             if is_pattern(&groups[*at].0)
                 && answer.as_ref().is_err_and(|fault| fault.kind == FaultKind::Threw)
             {
@@ -80,7 +80,8 @@ impl Jolokia {
         answers.into_iter().map(|(_, answer)| answer).collect()
     }
 
-    /// Reads each of these groups with its own POST. A group is blamed for a timeout only if it had `time_min`.
+    /// Reads each of these groups with its own POST. A timeout is blamed on a group only if the group had at least `time_min` for its
+    /// read.
     async fn read_apart(
         &self,
         groups: &[Group],
@@ -184,7 +185,7 @@ impl Jolokia {
             }
         }
         for ((position, pointer), exact) in places.iter().zip(self.post_until(&requests, deadline).await?) {
-            // A text that only looks like a date has no such path, and stays a text.
+            // If the text only looks like a date, this request fails, and the value stays a text.
             if let Ok(number @ (Value::Number(_) | Value::Bool(_))) = content(&exact)
                 && let Some(place) = answers[*position].pointer_mut(pointer)
             {

@@ -12,7 +12,7 @@ use super::{Jolokia, content};
 use crate::error::{Fault, FaultKind};
 
 const THREADING: &str = "java.lang:type=Threading";
-/// The most bytes in all names and values of an answer.
+/// All names and values of an answer together may have at most this many bytes.
 const BYTES_MAX: usize = 6 << 20;
 const TEXT_BYTES_MAX: usize = 1024;
 
@@ -36,7 +36,7 @@ impl Jolokia {
         Ok(gathered.answer)
     }
 
-    /// Takes one POST, and a second one for the states of threads.
+    /// Reads the attributes that the selections name. This takes one POST, and a second one for the states of threads.
     async fn read_named(
         &self,
         request: &Request,
@@ -144,7 +144,7 @@ impl Gathered {
             }
             Value::Number(number) => (number.to_string(), ValueKind::Number),
             Value::Bool(flag) => (flag.to_string(), ValueKind::Flag),
-            // The agent writes that word if a getter throws UnsupportedOperationException.
+            // The agent writes `Unsupported` if a getter throws UnsupportedOperationException.
             Value::String(text) if text.len() > TEXT_BYTES_MAX || text == "Unsupported" => return,
             Value::String(text) => match text.parse::<jiff::Timestamp>() {
                 Ok(date) => ((date.as_millisecond() as f64 / 1000.0).to_string(), ValueKind::Number),

@@ -24,11 +24,11 @@ fn missing(message: String) -> Fault {
     Fault::new(FaultKind::Missing, message)
 }
 
-/// The error that Jolokia has put in place of a value: a text before version 2.4.2, and since then an object.
+/// Returns the error that Jolokia has put in place of a value. It is a string before version 2.4.2, and an object since then.
 pub(super) fn error_in(value: &Value) -> Option<Fault> {
     if value[".error"] == true {
         let fault = fault(value);
-        // Here it is the getter that has thrown an IllegalArgumentException.
+        // An IllegalArgumentException here comes from the getter, so it does not mean that the request was invalid.
         return Some(if fault.kind == FaultKind::Invalid {
             Fault { kind: FaultKind::Threw, ..fault }
         } else {
@@ -80,7 +80,7 @@ fn follow<'v, 'k>(value: &'v Value, key: &'k str) -> Option<(Vec<&'k str>, &'v V
     })
 }
 
-/// The same as `Values.number` in Java.
+/// Converts a value to a number in the same way as `Values.number` in Java.
 fn number(value: &Value) -> Result<f64, Fault> {
     match value {
         Value::Number(number) => Ok(number.as_f64().unwrap_or(f64::NAN)),
@@ -88,7 +88,7 @@ fn number(value: &Value) -> Result<f64, Fault> {
         Value::String(text) => match text.trim() {
             "true" => Ok(1.0),
             "false" => Ok(0.0),
-            // `parse` also takes `inf` and `nan`.
+            // The result is checked, because `parse` also accepts `inf` and `nan`.
             text => match text.parse::<f64>() {
                 Ok(number) if number.is_finite() => Ok(number),
                 _ => Err(not_a_number(format!("it is no number but text: \"{text}\""))),

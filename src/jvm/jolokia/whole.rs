@@ -15,7 +15,7 @@ use super::{Jolokia, content, may_be_caused_by_one_request};
 use crate::error::{Fault, FaultKind};
 
 const MBEANS_MAX: usize = 20_000;
-/// How many requests one POST has.
+/// One POST has at most this many requests.
 const AT_ONCE: usize = 500;
 const REMEMBERED: Duration = Duration::from_secs(600);
 
@@ -101,7 +101,7 @@ impl Jolokia {
         let descriptions = self.descriptions(&unknown, deadline.saturating_duration_since(now)).await?;
         let mut known = self.described.lock();
         for (name, description) in unknown.into_iter().zip(descriptions) {
-            // One that can't be described is asked again the next time.
+            // An MBean that can't be described is skipped, and requested again next time.
             let Some(description) = description
                 .filter(|description| !description["attr"].is_null() || !description["class"].is_null())
             else {

@@ -18,10 +18,10 @@ use super::renames::{self, Step};
 use super::sizes::Sizes;
 use super::{frozen, jvms_of, one_group_each};
 
-/// With this value of the label, a person hands a node over to the inventory.
+/// A person sets the label to this value to hand a node over to the inventory.
 const HANDED_OVER: &str = "true";
 const SSH_PORT: u16 = 22;
-/// As many as one command can delete.
+/// A report lists at most this many missing nodes, which is as many as one command can delete.
 const MISSING_MAX: usize = 10_000;
 const LABEL_KEYS_MAX: usize = 1024;
 const LAUNCHED_MAX: usize = 1000;
@@ -30,7 +30,7 @@ const LAUNCHED_MAX: usize = 1000;
 pub(super) struct Fleet {
     cluster: Name,
     nodes: BTreeMap<Name, Arc<Object>>,
-    /// The nodes that inventories had until less than a day ago, by their names there, oldest first.
+    /// The nodes that were removed from an inventory less than a day ago, by their names in the inventory, oldest first.
     gone: BTreeMap<String, Vec<(Name, Arc<Object>)>>,
     /// The nodes whose machines the control plane has made, or is making.
     machines: BTreeMap<Name, Launch>,
@@ -40,7 +40,8 @@ pub(super) struct Fleet {
     /// The nodes of the cluster that are in a batch, or catch up with a release.
     worked_on: BTreeSet<Name>,
     now: Elapsed,
-    /// False while older peers would give a new machine the keys of the one that had its address.
+    /// Whether all peers understand renames. Older peers would give a new machine the host keys of the machine that had its address
+    /// before.
     knows_renames: bool,
 }
 
@@ -50,7 +51,7 @@ struct Launch {
     at: Timestamp,
 }
 
-/// The changes that make a cluster follow an answer.
+/// The changes that make a cluster match an inventory's answer.
 pub(super) struct Plan {
     pub(super) deletions: Vec<Change>,
     /// Each group is one change, or the changes of a rename.
@@ -58,7 +59,7 @@ pub(super) struct Plan {
     pub(super) report: FollowReport,
 }
 
-/// Nodes with the same address are one machine.
+/// The address of a node. Nodes with the same address are the same machine.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Address {
     hostname: String,
@@ -107,7 +108,7 @@ impl Fleet {
         self.ssh_profile(profile)?.jump.as_ref()
     }
 
-    /// Whether these changes are a rename that would take a host from a job. A later reading makes it.
+    /// Whether these changes must be postponed, because they rename a host that a job is working on. A later reading makes the rename.
     fn postpones(&self, group: &[Change]) -> bool {
         let mut names = group.iter().map(|(Change::Put { name, .. } | Change::Delete { name, .. })| name);
         group.len() > 1 && names.any(|name| self.worked_on.contains(name))
@@ -121,7 +122,7 @@ impl Fleet {
         object.spec.get::<Node>().is_some_and(|node| node.cluster == self.cluster)
     }
 
-    /// The node that a host had here, or at the same address in another cluster.
+    /// Returns the deleted node that a listed host had before, in this cluster or at the same address in another cluster.
     fn earlier(&self, key: &str, host: &Listed) -> Option<&(Name, Arc<Object>)> {
         self.gone
             .get(key)?
@@ -175,7 +176,8 @@ pub(super) fn compare(
             notes.leave_out(key, &why);
         } else if let Some((name, was)) = fleet.earlier(key, host).filter(|(name, _)| !taken.contains(name)) {
             taken.insert(name.clone());
-            // Which labels another cluster's inventory has set is not known here.
+            // The earlier document is reused only if it was in this cluster, because it is unknown which labels another cluster's
+            // inventory has set.
             let earlier = fleet.is_in_cluster(was).then_some(&**was);
             created.push(comparison.create(name.clone(), key, host, earlier));
         } else {
@@ -207,11 +209,12 @@ pub(super) fn compare(
         report.earlier_sizes = sizes.after_answer(left);
         return Plan { deletions: missing.iter().chain(&duplicates).map(deletion).collect(), others, report };
     }
-    // An answer that was cut may lack the addresses of the hosts that it still lists. One with only new hosts may be another fleet's.
+    // If the answer lists none of the known nodes, no host is created. A truncated answer may lack the addresses of the hosts that it
+    // still lists, and an answer with only new hosts may belong to another fleet.
     if missing.len() == had {
         created.clear();
     }
-    // The old name of a renamed host stays for now. Under a second name, a cordoned machine would serve.
+    // No host is created at an address that an old name still holds. Under a second name, a cordoned machine would serve requests.
     created
         .retain(|change| comparison.address_after(change).is_none_or(|address| !vacated.contains(&address)));
     let names: BTreeSet<&Name> = missing.iter().map(|member| member.name).collect();
@@ -258,7 +261,7 @@ impl<'a> Comparison<'a> {
         let mut nodes: Vec<Member<'a>> = nodes
             .filter_map(|(name, object)| Some(Member { name, object, node: object.spec.get()? }))
             .collect();
-        // A copy of a node's document has its label, too. The older node is the inventory's.
+        // If a node's document was copied, both nodes have the label. The older one then belongs to the inventory.
         nodes.sort_by_key(|member| member.object.meta.uid);
         let mut classified = ClassifiedNodes::default();
         let mut keys = BTreeSet::new();
@@ -299,7 +302,7 @@ impl<'a> Comparison<'a> {
                 Some(key) if !classified.listed.contains_key(key) => {
                     _ = classified.listed.insert(key, member)
                 }
-                // An entry that can't be used may have this host's address.
+                // A node counts as missing only if all entries are usable, because an unusable entry may have this host's address.
                 None if self.answer.unusable.is_empty() => classified.missing.push(member),
                 Some(_) | None => {}
             }
@@ -405,7 +408,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Why a listed host gets no node of its own.
+    /// Returns the reason why a listed host gets no node of its own, if there is one.
     fn obstacle(&self, key: &str, host: &Listed, others: &BTreeMap<Address, Member<'a>>) -> Option<String> {
         let cluster = &self.fleet.cluster;
         if let Some(other) = others.get(&self.address_of_listed(host)) {
@@ -425,7 +428,7 @@ impl<'a> Comparison<'a> {
         let mut number = 1;
         let mut name = node_name(key, number);
         while taken.contains(&name) || self.fleet.is_taken(&name) {
-            // Names in another script all become the same, so counting one by one could take long.
+            // The number jumps after 10. Names in a non-Latin script all map to the same name, so counting one by one could take long.
             number = if number < 10 { number + 1 } else { number.max(taken.len()) + 1 };
             name = node_name(key, number);
         }
@@ -446,7 +449,7 @@ impl<'a> Comparison<'a> {
                 jvms: Vec::new(),
                 peer_labels: BTreeSet::new(),
             });
-        // Its profiles may have been deleted meanwhile.
+        // References to profiles that have been deleted meanwhile are dropped.
         node.ssh_profile.take_if(|profile| !fleet.ssh_profiles.contains_key(&*profile));
         node.jvms.retain(|jvm| fleet.jvm_profiles.contains_key(jvm));
         let spec = Spec::Node(self.as_listed(&node, host));
@@ -468,7 +471,7 @@ impl<'a> Comparison<'a> {
         node
     }
 
-    /// `None` if the node is as it should be.
+    /// Returns the change that makes the node match the listed host, or `None` if it matches already.
     fn update(&self, member: Member<'_>, key: &str, host: &Listed) -> Option<Change> {
         let meta = &member.object.meta;
         let node = self.as_listed(member.node, host);
@@ -482,7 +485,7 @@ impl<'a> Comparison<'a> {
         })
     }
 
-    /// The labels of people, and as many of the inventory's as fit.
+    /// Returns the labels that people have set, and as many of the inventory's labels as fit.
     fn labels(
         &self,
         present: &BTreeMap<String, String>,
@@ -504,7 +507,8 @@ impl<'a> Comparison<'a> {
         labels
     }
 
-    /// The labels of this answer, and those of earlier ones that a node still has. Its change may be refused, or it may return.
+    /// Returns the keys of the labels that the inventory manages: those of this answer, and earlier ones that a node still has. The
+    /// earlier ones are kept because the node's change may be refused, or a deleted node may return.
     fn label_keys(&self, listed: &BTreeMap<&str, Member<'_>>, missing: &[Member<'_>]) -> BTreeSet<String> {
         let new = self.answer.hosts.values().flat_map(|host| host.labels.keys());
         let gone = self.fleet.gone.values().flatten().map(|(_, object)| &**object);
@@ -541,7 +545,7 @@ fn added_by_hand() -> String {
     format!("it was added by hand; with the label `{label}={HANDED_OVER}`, it follows the inventory")
 }
 
-/// A valid name that is close to `wanted`. From 2 on, it ends with the number.
+/// Returns a valid name that is close to `wanted`. If `number` is 2 or more, the name ends with it.
 fn node_name(wanted: &str, number: usize) -> Name {
     let valid = lowercase_without_accents(wanted).replace(|c: char| !is_name_character(c), "-");
     let valid = Some(valid.trim_start_matches(['.', '_', '-']))

@@ -16,7 +16,7 @@ use super::compare::{Fleet, Plan, compare};
 use super::{Round, failure_report, one_group_each};
 use crate::profile::{Runner, ScriptError, ScriptOutput};
 
-/// Without it, `ansible-inventory` only warns of a source that has failed, prints the others, and exits with 0.
+/// Without this variable, `ansible-inventory` only warns of a source that has failed, prints the other sources, and exits with 0.
 const STRICT_ANSIBLE: &str = "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED";
 
 /// Why an inventory could not be read. The message may repeat a secret, so it must be masked before it is stored.
@@ -175,7 +175,7 @@ fn reason_of_ansible(output: &str) -> Option<String> {
     (!words.is_empty()).then(|| words.join(" "))
 }
 
-/// A secret that was read from a file mostly ends with a line break.
+/// Removes the trailing line break, which a secret that was read from a file usually has.
 fn without_line_end(text: &str) -> &str {
     text.trim_end_matches(['\r', '\n'])
 }

@@ -35,11 +35,11 @@ use crate::sweep::every;
 const TICK: Duration = Duration::from_secs(1);
 /// All tags are read at the same times, so that an edit of a cluster costs no call to EC2.
 const TAG_PERIOD: Duration = Duration::from_secs(60);
-/// The most clusters that are read at once.
+/// At most this many clusters are read at once.
 const ROUNDS_MAX: usize = 16;
-/// The most groups of changes in one entry of the log.
+/// One log entry holds at most this many groups of changes.
 const BATCH_MAX: usize = 200;
-/// The most reasons of one sort in a report, and the length of each.
+/// A report holds at most this many reasons of one kind. The next constant limits the length of each.
 const REASONS_MAX: usize = 20;
 const REASON_BYTES_MAX: usize = 600;
 
@@ -136,7 +136,7 @@ struct Round<'a> {
     handle: &'a Handle,
     providers: &'a Providers,
     name: &'a Name,
-    /// The cluster as it was at the beginning.
+    /// The cluster as it was at the beginning of the round.
     object: &'a Object,
 }
 

@@ -1,4 +1,5 @@
-//! Groups the changes that pass an address from one host to another. The state takes them for a rename only if they are in one entry.
+//! Groups the changes that pass an address from one host to another, because the state recognizes a rename only if its changes are in one
+//! log entry.
 
 use std::collections::BTreeMap;
 

@@ -7,7 +7,7 @@ use rscaler_model::{Elapsed, FollowReport};
 
 /// How long a size is remembered. This is short enough to let a fleet shrink over an evening.
 const RECENT: Duration = Duration::from_secs(15 * 60);
-/// A smaller size is not noted sooner than this after a larger one, which limits their number.
+/// A smaller size is recorded no sooner than this after a larger one. This limits the number of recorded sizes.
 const SPACING: Duration = Duration::from_secs(60);
 
 pub(super) struct Sizes {
@@ -40,7 +40,7 @@ impl Sizes {
     /// Returns the sizes to remember after an accepted answer, which leaves `left` nodes.
     pub(super) fn after_answer(self, left: usize) -> Vec<(Elapsed, u32)> {
         let Sizes { mut earlier, present, now } = self;
-        // If much fewer are left, a person has deleted the others.
+        // Sizes far above `left` are forgotten, because a person has then deleted the other nodes.
         earlier.retain(|(_, size)| *size as usize > left && !is_much_less(left, *size as usize));
         let size = u32::try_from(present).unwrap_or(u32::MAX);
         let is_covered =

@@ -72,7 +72,8 @@ struct AbsentNode {
 }
 
 impl AbsentNode {
-    /// EC2 forgets an instance an hour after its end. But it does not know those of other regions and accounts either.
+    /// Whether EC2 has forgotten the instance, which happens an hour after its end. But EC2 gives the same answer for instances of other
+    /// regions and accounts.
     fn is_forgotten(&self, state: &InstanceState) -> bool {
         *state == InstanceState::Missing || *state == InstanceState::Starting && self.is_from_backup
     }

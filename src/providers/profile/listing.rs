@@ -10,7 +10,7 @@ use rscaler_cloud::InstanceState;
 
 const ID_BYTES_MAX: usize = 200;
 const STATE_BYTES_MAX: usize = 32;
-/// So many lines of other text may come before the list.
+/// At most this many lines of other text may come before the list.
 const TEXT_LINES_MAX: usize = 100;
 
 /// The words of common providers for each state.
@@ -117,7 +117,7 @@ pub(super) struct Listed {
     /// The `RSCALER_MACHINE` of its order, if `list` prints that.
     pub(super) name: Option<Name>,
     state: Option<ListedState>,
-    /// What `state` holds, if that is none of [`STATES`].
+    /// The value of the field `state`, if it is none of [`STATES`].
     unknown_state: Option<String>,
     address: Option<String>,
     port: Option<u16>,
@@ -151,7 +151,8 @@ impl Listed {
         }
     }
 
-    /// What rscaler calls the machine. A provider may give the id of a deleted machine to the next one, so this has a part of the token.
+    /// Returns rscaler's id of the machine. It includes a part of the token, because a provider may give the id of a deleted machine to
+    /// the next one.
     pub(super) fn instance(&self) -> String {
         if self.is_standby {
             self.id.clone()
@@ -160,7 +161,7 @@ impl Listed {
         }
     }
 
-    /// The id that `delete` gets. Stored machines have it as it was printed.
+    /// Returns the id to pass to the script `delete`. Stored machines keep the id as it was printed.
     pub(super) fn bare_id(&self) -> &str {
         bare(&self.id)
     }
@@ -253,8 +254,8 @@ fn begins_json(line: &str) -> bool {
     }
 }
 
-/// The text from the first line that `is_start`. The lines before it are empty, so that errors have the right line numbers.
-/// `None` if they may be a part of the list, whose machines would then seem to be gone.
+/// Returns the text from the first line for which `is_start` is true. Earlier lines are blanked, so that errors have the right line
+/// numbers. Returns `None` if those lines may be a part of the list, because their machines would then seem to be gone.
 fn skip_notice(printed: &str, is_start: impl Fn(&str) -> bool) -> Option<String> {
     let lines: Vec<&str> = printed.split_inclusive('\n').collect();
     let start = lines.iter().take(TEXT_LINES_MAX + 1).position(|line| is_start(line))?;
@@ -341,7 +342,7 @@ fn machine(entry: &Value) -> Result<Listed, EntryError> {
 
 /// The text of a field without surrounding white space and quotes, or `None` if the field has no value.
 fn word(fields: &Map<String, Value>, name: &'static str) -> Result<Option<String>, EntryError> {
-    // Python prints `None` for a missing value, which YAML takes for a text.
+    // The word `None` counts as no value. Python prints it for a missing value, and YAML reads it as a string.
     Ok(text(fields, name)?
         .map(|raw| bare(&raw).to_string())
         .filter(|word| !word.is_empty() && word != "None"))
@@ -351,7 +352,7 @@ fn state_named(word: &str) -> Option<ListedState> {
     STATES.iter().find(|(_, words)| words.contains(&word.to_lowercase().as_str())).map(|(state, _)| *state)
 }
 
-/// The field with the first of these names, in any case.
+/// Returns the field with the first of these names that exists, ignoring case.
 fn field<'a>(fields: &'a Map<String, Value>, names: &[&str]) -> Option<&'a Value> {
     names.iter().find_map(|name| fields.get(*name).or_else(|| field_in_any_case(fields, name)))
 }
@@ -369,7 +370,7 @@ fn text(fields: &Map<String, Value>, name: &'static str) -> Result<Option<String
     }
 }
 
-/// Without the white space and the quotes that shell scripts leave around a value.
+/// Removes the white space and the quotes that shell scripts leave around a value.
 fn bare(text: &str) -> &str {
     text.trim_matches(|c: char| c.is_whitespace() || c == '"' || c == '\'')
 }

@@ -131,7 +131,8 @@ impl Profile {
         if let Some(found) = with_token(&before, &order.token) {
             return Ok(made(order, found));
         }
-        // Each further order would leave a machine behind. The cluster keeps the reason of its last failure, on all peers.
+        // Refuse the order while the stray machine of the last failure still exists, because each further order would leave another
+        // machine behind. All peers know that failure, because the cluster stores its reason.
         let failure = self.runner.handle.read(|state| state.scaling(&order.cluster)?.failure.clone());
         let blamed = failure.as_ref().and_then(|failure| StrayMachine::read(&failure.reason));
         if let Some(stray) =
@@ -195,7 +196,7 @@ impl Profile {
         self.runner.handle.read(|state| state.node_of_token(&self.name, &machine.token).is_some())
     }
 
-    /// False only if `list` succeeds, and shows that the machine is gone.
+    /// Whether the machine may still exist. This is false only if `list` succeeds and shows that the machine is gone.
     async fn may_exist(&self, instance: &str) -> bool {
         let Ok(all) = self.list().await else { return true };
         all.iter().any(|machine| machine.instance() == instance && !machine.is_deleted())
@@ -203,13 +204,13 @@ impl Profile {
 
     fn surveyed_state(&self, instance: &str, all: &[Listed]) -> Result<MachineStatus, ProviderError> {
         match unknown_state_of(instance, all) {
-            // This is not `Busy`, because the sweep may take that for the failure of a zone.
+            // This is not `Busy`, because the sweep may mistake `Busy` for the failure of a zone.
             Some(why) => Err(ProviderError::Refused(why)),
             None => Ok(MachineStatus::of(self.state_of(instance, all))),
         }
     }
 
-    /// Whether no machine shows that the scripts have worked before.
+    /// Whether there is no machine yet to show that the profile's scripts have ever worked.
     fn is_unproven(&self) -> bool {
         self.runner.handle.read(|state| self.machines(state).all(|(_, machine)| machine.instance.is_none()))
     }
@@ -229,7 +230,8 @@ impl Profile {
             Some((MachineStage::Requested, _)) => {
                 InstanceState::Gone("`list` no longer prints it".to_string())
             }
-            // The sweep does not trust an empty list. But then the cluster's last machine would never be replaced.
+            // The machine is reported as stopped and not as missing. The sweep does not trust an empty list, so the cluster's last machine
+            // would otherwise never be replaced.
             Some((MachineStage::InService, true)) => {
                 InstanceState::Stopped("`list` does not print it, and it does not answer".to_string())
             }
@@ -327,7 +329,8 @@ impl Provider for Profile {
     async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError> {
         let all = self.list().await?;
         let state = self.state_of(instance, &all);
-        // A login shows whether a new machine with an address runs. Waiting for a known word would end in its deletion.
+        // A new machine with an address may count as running, because a login then shows whether it runs. Waiting for a known state name
+        // would end in its deletion.
         let may_run =
             matches!(state, InstanceState::Running { .. }) && !self.deleted.lock().contains(instance);
         match unknown_state_of(instance, &all) {

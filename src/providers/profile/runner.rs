@@ -22,9 +22,9 @@ use rscaler_ssh::exec::{CommandEnd, Fence, Request, Sudo};
 use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{Pool, Probe, shell_word};
 
-/// The most that a script may print. The list of 10,000 machines fits.
+/// A script may print at most this many bytes. That is enough for a list of 10,000 machines.
 const OUTPUT_BYTES_MAX: usize = 8 * MIB;
-/// How much of the end of its standard error explains a failure.
+/// The reason of a failure quotes at most this many characters from the end of the script's standard error.
 const REASON_CHARS_MAX: usize = 300;
 
 /// What the scripts of all profiles need.
@@ -45,7 +45,8 @@ pub(super) struct Call<'a> {
     /// One of [`Runner::owners`].
     pub(super) owner: &'a str,
     pub(super) variables: Vec<(&'static str, String)>,
-    /// On a node, a script outlives its peer. With a token, it runs only once there, whichever peer asks.
+    /// If this token is set, the script runs only once on its node, whichever peer asks. This matters because a script on a node outlives
+    /// its peer.
     pub(super) once: Option<&'a str>,
 }
 
@@ -270,7 +271,7 @@ async fn confined(request: &Request) -> Result<ScriptOutput, ScriptError> {
     // All its processes are killed when `input` is dropped.
     let Process { mut supervisor, mut input, .. } = script.start().map_err(ScriptError::StartInSandbox)?;
     let ended = async {
-        // If it ends before it has read this, its exit code says why.
+        // A write error is ignored: if the script ends before it has read this, its exit code says why.
         let _ = input.write_all(starter.as_bytes()).await;
         let (stdout, stderr) =
             tokio::try_join!(read_all(supervisor.stdout.take()), read_all(supervisor.stderr.take()))?;

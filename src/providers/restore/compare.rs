@@ -94,13 +94,13 @@ impl Comparer<'_> {
                 continue;
             }
             match listed.get(instance) {
-                // A provider may not list a machine that people have stopped.
+                // A cordoned machine does not count as deleted, because a provider may not list a machine that people have stopped.
                 None if state.cordon(node).is_some() => {}
                 None if listed.is_empty() && state.is_reached(node) => {
                     return Err(CompareError::EmptyList { node: node.clone() });
                 }
                 None => gone.push(Difference::Gone(instance.clone())),
-                // The output of `list` does not show whether a machine has served.
+                // This does not apply to scripts, because the output of `list` does not show whether a machine has served.
                 Some(found) if is_unfinished(machine) && !found.own.served && !self.is_script() => {
                     gone.push(Difference::Gone(instance.clone()));
                 }
@@ -122,7 +122,8 @@ impl Comparer<'_> {
             || is_ephemeral_address(listed) && is_ephemeral_address(&host.hostname)
     }
 
-    /// The sweep deals with new machines that never served or don't run, once they are reclaimed.
+    /// Returns the differences for machines that were launched after the backup. New machines that never served or don't run are left to
+    /// the sweep, which handles them once they are reclaimed.
     fn launched(&self) -> Result<Vec<Difference>, CompareError> {
         let state = self.state;
         let tokens: BTreeSet<&String> =
@@ -245,7 +246,8 @@ impl Comparer<'_> {
     }
 }
 
-/// Whether the machine was not in service at the backup. Reclaiming turns its stage into a mark.
+/// Whether the machine was not in service when the backup was made. After reclaiming, a request to replace the machine shows this instead
+/// of its stage.
 fn is_unfinished(machine: &Machine) -> bool {
     machine.stage != MachineStage::InService || machine.replace == Some(ReplaceReason::Requested)
 }

@@ -28,11 +28,11 @@ use crate::sweep::every;
 use crate::{AccessError, Providers};
 
 const TICK: Duration = Duration::from_secs(1);
-/// The pause between two rounds while a cluster waits, and while none does.
+/// The pause between two rounds while a cluster waits. The next constant is the pause while none does.
 const RETRY: Duration = Duration::from_secs(10);
 const PERIOD: Duration = Duration::from_secs(60);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(300);
-/// The most commands for one list. They can replace 10,000 machines.
+/// One list leads to at most this many commands. That is enough to replace 10,000 machines.
 const PARTS_MAX: usize = 1000;
 
 /// Why a provider has not answered a query about its machines.
@@ -53,7 +53,7 @@ pub fn run(handle: Handle, providers: Arc<Providers>, stop: CancellationToken) -
     })
 }
 
-/// The providers that are asked together: an EC2 profile alone, or with `None` all others.
+/// Identifies the providers that are queried together. Each EC2 profile is a group of its own, and `None` stands for all other providers.
 type Group = Option<Name>;
 
 fn group_of(source: &MachineSource) -> Group {
@@ -82,7 +82,7 @@ async fn ask_regularly(handle: &Handle, providers: &Providers) {
     }
 }
 
-/// Returns the group when nothing is left to ask it.
+/// Queries one group of providers. Returns the group when there is nothing left to ask.
 async fn ask_group(handle: &Handle, providers: &Providers, group: Group) -> Group {
     let mut ticks = every(TICK);
     let mut last: Option<Instant> = None;
@@ -188,7 +188,7 @@ async fn describe_all(
     let mut machines = provider.own_instances().await?;
     let listed: BTreeSet<String> = machines.iter().map(|machine| machine.instance.clone()).collect();
     if is_ec2 {
-        // EC2 lists by tags, which may lag or have been edited.
+        // Known machines that are missing from the list are checked too, because EC2 lists by tags, which may lag or have been edited.
         machines.extend(known.into_iter().filter(|machine| !listed.contains(&machine.instance)));
     }
     let mut questions = Vec::new();
@@ -200,7 +200,7 @@ async fn describe_all(
     let mut existing = Vec::new();
     for (own, state) in machines.into_iter().zip(states) {
         let state = match state {
-            // It has no address of the profile's kind. Asking again would not change that.
+            // The instance has no address of the kind that the profile uses. Asking again would not change that.
             Err(ProviderError::Refused(why)) if is_ec2 => InstanceState::Stopped(why),
             other => other?,
         };
@@ -248,7 +248,7 @@ async fn add_details(
     });
     if needs_keys {
         let console = match provider.console(&machine.instance).await {
-            // A person can record the key.
+            // A refusal is ignored, because a person can record the host key instead.
             Err(ProviderError::Refused(_)) => None,
             other => other?,
         };

@@ -31,7 +31,7 @@ const BACKPRESSURE_TIMEOUT: Duration = Duration::from_secs(20);
 const PIECE_BYTES_MAX: usize = 32 * 1024;
 /// How many pieces fit into the channel to the caller.
 const PIECES_MAX: usize = 16;
-/// The least time to read output after the command has ended. A process that it left behind may still write.
+/// Output is read for at least this long after the command has ended, because a process that it left behind may still write.
 const LINGER: Duration = Duration::from_secs(2);
 /// How long a command may take to disappear after SIGKILL.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -70,16 +70,16 @@ pub(super) fn spawn(connection: Connection, session: Session, request: Request, 
 
 struct Drive {
     inner: Arc<Inner>,
-    /// Prevents that the connection is closed as idle.
+    /// Holding the connection keeps it from being closed as idle.
     _use: Connection,
     request: Request,
     group: u32,
     cancel: CancellationToken,
-    /// See [`Running::wind_down`].
+    /// Asks to cancel the command once its pending output has been read. See [`Running::wind_down`].
     wind_down: CancellationToken,
     linger: Option<Linger>,
     started: Instant,
-    /// When the next step is due: the time limit, the end of the grace, or of the wait after SIGKILL.
+    /// When the next step is due. This is the time limit, the end of the grace period, or the end of the wait after SIGKILL.
     deadline: Instant,
     waiting: OutputBuffer,
     output_bytes: u64,
@@ -345,7 +345,7 @@ impl OutputBuffer {
         self.discarded = true;
     }
 
-    /// If the buffer is full: until when to stop reading.
+    /// Returns the time until which reading pauses, or `None` if the buffer is not full.
     fn hold_up(&mut self, limit: Duration) -> Option<Instant> {
         if self.pieces.is_empty() {
             self.dropping = false;

@@ -24,8 +24,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) async fn end(inner: &Arc<Inner>, command: &Marked) -> Result<bool, Error> {
     for (signal, timeout) in [("TERM", command.grace), ("KILL", KILL_TIMEOUT)] {
         let Some(group) = running(inner, command).await? else { return Ok(true) };
-        // If it has no process group yet, it still waits for the script. That will not arrive any more, so the command
-        // ends by itself.
+        // A command without a process group still waits for its script. The script will never arrive, so the command ends by itself.
         if let Some(group) = group {
             drive::send_signal(inner.clone(), signal, group, command.sudo.clone()).await;
         }

@@ -24,23 +24,23 @@ const STILL_OPEN: i32 = 4;
 /// Says where the standard output of a [`Request`] stays.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hold {
-    /// Names the command, like [`super::Fence::token`]. A further start replaces the output of the one before.
+    /// Identifies the command, like [`super::Fence::token`]. If the command is started again, its new output replaces the old one.
     pub token: String,
     /// The host keeps only this many bytes, and drops the rest of the output.
     pub bytes_max: usize,
-    /// Whether the output is also streamed to the peer. If so, the held copy belongs to the login user, the command runs even if no
-    /// copy can be held, and a background program does not cause [`Held::StillOpen`].
+    /// Whether the output is also streamed to the peer. If so, the held copy belongs to the login user, the command runs even if no copy
+    /// can be held, and a background program does not cause [`Held::StillOpen`].
     pub is_copy: bool,
 }
 
 /// The result of reading a command's held output from its host.
 #[derive(PartialEq, Eq)]
 pub enum Held {
-    /// All of it, up to [`Hold::bytes_max`].
+    /// The whole output, up to [`Hold::bytes_max`].
     Whole(Vec<u8>),
-    /// A process can still add to it.
+    /// A process can still add to the output.
     StillOpen,
-    /// It was deleted, or never written.
+    /// The output was deleted, or never written.
     Gone,
 }
 

@@ -75,7 +75,7 @@ pub struct Request {
     pub is_strict: bool,
     /// If set, the script runs as root or another user.
     pub sudo: Option<Sudo>,
-    /// If set, sudo is only asked whether it would run the script, which then runs as the login.
+    /// If set, sudo is only asked whether it would run the script. The script then runs as the login user.
     pub only_asks_sudo: bool,
     /// How long the script may run. After this time it is ended. If the connection is lost, the node ends it somewhat later.
     pub timeout: Duration,
@@ -212,7 +212,8 @@ pub struct Finished {
     pub duration: Duration,
     /// The size of the whole output, including dropped bytes.
     pub output_bytes: u64,
-    /// False if the time limit, a cancel or the loss of the connection came between its exit and the end of its output.
+    /// Whether all output was read. It is false if the time limit, a cancellation or the loss of the connection came between the command's
+    /// exit and the end of its output.
     pub has_all_output: bool,
     /// Whether processes that it started still run and hold its output open. They are not killed.
     pub left_processes: bool,
@@ -284,7 +285,7 @@ impl Running {
         Ok((self.end().await?, stdout, stderr))
     }
 
-    /// Like [`Running::wait`], once all output is read.
+    /// Returns the result like [`Running::wait`]. Call this after all output has been read.
     pub async fn end(&mut self) -> Result<Finished, Error> {
         if let Some(finished) = self.finished.take()
             && let Ok(result) = finished.await
@@ -319,7 +320,7 @@ impl Connection {
         Ok(self.prepare(request).await?.run())
     }
 
-    /// The part of [`Connection::exec`] that has no effect yet.
+    /// Does the first part of [`Connection::exec`], up to the point where the script would be sent. The script does not run yet.
     pub fn prepare(&self, request: Request) -> BoxFuture<'_, Result<Prepared, Error>> {
         Box::pin(start::prepare(self, request))
     }

@@ -16,14 +16,14 @@ pub enum Probe {
     NeverStarted,
     /// This attempt is running.
     Running {
-        /// The attempt.
+        /// The number of the attempt.
         epoch: u64,
         /// Its process group. `None` if the script has not started yet.
         group: Option<u32>,
     },
     /// The script of this attempt has ended.
     Finished {
-        /// The attempt.
+        /// The number of the attempt.
         epoch: u64,
         /// Its exit code: 128 + n if signal n ended it, 124 if it reached the node's time limit.
         code: i32,
@@ -31,7 +31,7 @@ pub enum Probe {
     /// This attempt has started, but it does not run and its marker has no exit code: the host went down, or somebody
     /// killed the process.
     Unknown {
-        /// The attempt.
+        /// The number of the attempt.
         epoch: u64,
     },
 }
@@ -92,7 +92,7 @@ pub(super) fn read(text: &str) -> Option<Probe> {
             "finished" => {
                 code.parse().map_or(Probe::Unknown { epoch }, |code| Probe::Finished { epoch, code })
             }
-            // `kill` would treat 1 and 0 as a request to signal all processes.
+            // A process group of 0 or 1 is not accepted, because `kill` would treat it as a request to signal all processes.
             _ if alive == "yes" => {
                 let group = words.next().and_then(|group| group.parse().ok()).filter(|group| *group > 1);
                 Probe::Running { epoch, group }

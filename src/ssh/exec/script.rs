@@ -53,7 +53,7 @@ const KEEP_LAST_OUTPUT: &str = r#"if [ -n "$_k" ] && read -r _g </proc/$$/stat &
 pub(super) enum Terminal {
     No,
     Yes,
-    /// Yes, because sudo has just refused this very attempt without one.
+    /// sudo gets a terminal, because it has just refused this same attempt without one.
     AfterRefusal,
 }
 
@@ -107,7 +107,7 @@ case $_t in *t*) set -- "$@" timeout -k {grace} {seconds};; esac
         Some(sudo) if sudo.password.is_some() => format!("set -- sudo {as_user}-S -p {ask} -- \"$@\"\n"),
         Some(_) => format!("set -- sudo {as_user}-n -- \"$@\"\n"),
     };
-    // Another user makes its own file for the script, and the relay marks the start for it.
+    // If the script runs as another user, that user creates the script's file, and the relay writes the start into the marker.
     let (place, marker) = match request.other_user() {
         None => (interpreter::place_for_command(&request.script, nonce), "$_f"),
         Some(_) => (String::new(), ""),

@@ -186,13 +186,13 @@ impl<'a> Dialogue<'a> {
     fn parse_answer(&self, answer: &str, nonce: String) -> Result<Ready, Error> {
         let words: Vec<&str> = answer.split(' ').collect();
         match (words.as_slice(), &self.request.fence) {
-            // `kill` would treat 1 and 0 as a request to signal all processes.
+            // A process group of 0 or 1 is not accepted, because `kill` would treat it as a request to signal all processes.
             (["ready", group, found @ ..], _) => {
                 if self.inner.tools.get().is_none()
                     && let [found, user] = found
                     && let Some(tools) = Tools::read(found, user)
                 {
-                    // Fails if a concurrent command has already stored the same result.
+                    // An error is ignored. It means that a concurrent command has already stored the same result.
                     let _ = self.inner.tools.set(tools);
                 }
                 let has_volatile_marker = found.first().is_some_and(|flags| flags.contains('v'));

@@ -17,7 +17,8 @@ pub(super) fn script(script: &str) -> String {
         return in_bash_or_sh(script, "");
     }
     if interpreter::wrap_command(script).is_none() {
-        // Debian's `sh` lacks `pipefail`, so bash stands in for it, with an `echo` that reads backslashes as that of `sh` does.
+        // Bash replaces `sh`, because Debian's `sh` lacks `pipefail`. The option makes bash's `echo` interpret backslashes as the `echo`
+        // of `sh` does.
         return in_bash_or_sh(script, "-O xpg_echo ");
     }
     match script.split_once('\n') {

@@ -77,7 +77,7 @@ fn refusal_in(error: &Error) -> Option<String> {
 }
 
 impl Connection {
-    /// [`Connection::prepare`] as root, for work that no person has started. The script never gets the password.
+    /// Works like [`Connection::prepare`], but as root, for work that no person has started. The script never gets the password.
     ///
     /// Cancel safe: the attempt goes on until sudo has answered, so that a refusal is remembered. No script is sent.
     pub fn prepare_unattended(

@@ -13,7 +13,7 @@ const PRINCIPALS_CHARS_MAX: usize = 200;
 /// Why no authority vouches for a host.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Uncertified {
-    /// It has no certificate, or one of another authority.
+    /// The host has no certificate, or only one from an authority that is not trusted.
     Foreign(String),
     /// A trusted authority is named in its certificate, but the certificate is not valid for this host now.
     Invalid(String),

@@ -119,7 +119,7 @@ fn what_else(text: &str) -> KeyError {
 }
 
 fn openssh(data: &[u8], passphrase: Result<&str, KeyError>) -> Result<PrivateKey, KeyError> {
-    // This comes before parsing, because the library can't read all private keys of these kinds.
+    // Security keys are detected before parsing, because the library can't read all of them.
     if is_security_key(data) {
         return Err(KeyError::SecurityKey);
     }

@@ -21,12 +21,12 @@ pub(crate) enum DecryptError {
 
 /// A block cipher in CBC mode.
 struct Cipher {
-    /// Its name in a `DEK-Info` header.
+    /// The cipher's name in a `DEK-Info` header.
     name: &'static str,
     /// Its object identifier in PKCS #8, in DER.
     oid: &'static [u8],
     key_bytes: usize,
-    /// Takes the key, the IV and the data. Fails if one has a wrong length.
+    /// Decrypts in place. It takes the key, the IV and the data, and fails if one of them has a wrong length.
     decrypt: fn(&[u8], &[u8], &mut [u8]) -> Option<()>,
 }
 

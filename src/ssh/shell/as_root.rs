@@ -10,7 +10,7 @@ use super::super::secret::Secret;
 use super::{CheckEnd, CheckLimits, CheckOutput};
 
 impl Connection {
-    /// [`Connection::run_check`] as root.
+    /// Works like [`Connection::run_check`], but runs the script as root.
     pub fn run_check_as_root(
         &self,
         script: String,

@@ -13,7 +13,7 @@ const VALUE_MAX: usize = 48;
 /// One output stream of a check: the bytes that are kept, and whether the end has arrived.
 #[derive(Debug)]
 pub(super) struct Frame {
-    /// `MARK nonce:`
+    /// The beginning of the end line: `MARK nonce:`.
     pattern: Vec<u8>,
     kept: Vec<u8>,
     kept_max: usize,

@@ -29,7 +29,7 @@ const SETTLE_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(super) struct Kept {
     connection: Arc<Inner>,
-    /// `None` only after the shell has ended.
+    /// The shell's session. It is `None` only after the shell has ended.
     session: Option<Session>,
     writer: Arc<Writer>,
     pub(super) identity: Identity,

@@ -41,7 +41,7 @@ pub use frame::fuzz_shell;
 #[derive(Clone, Copy)]
 struct Script<'a> {
     text: &'a str,
-    /// How many of its first bytes may be secret.
+    /// How many bytes at the beginning of the script may contain a secret.
     secret_bytes: usize,
 }
 
@@ -69,7 +69,7 @@ pub struct CheckOutput {
     pub stderr: Bytes,
     /// Its exit code, or what stopped it.
     pub end: CheckEnd,
-    /// From sending the script to receiving its end.
+    /// The time from sending the script to receiving its end.
     pub duration: Duration,
     /// Whether there was more output than was kept.
     pub truncated: bool,

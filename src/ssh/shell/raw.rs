@@ -16,7 +16,7 @@ use super::super::quote;
 use super::frame::Frame;
 use super::{CheckEnd, CheckLimits, CheckOutput};
 
-/// The least time to read output after the script has ended. A process that it left behind may still write.
+/// Output is read for at least this long after the script has ended, because a process that it left behind may still write.
 const LINGER: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(

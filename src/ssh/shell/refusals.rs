@@ -26,7 +26,8 @@ const KEYS_PER_SCRIPT_MAX: usize = 64;
 const KEYS_PER_NODE_MAX: usize = 512;
 const LINE_BYTES_MAX: usize = 800;
 
-/// The refusals of the scripts of each node. A script is known by its text, so an edited one has none.
+/// The refusals that the scripts of each node have reported. A script is identified by its text, so an edited script starts without
+/// refusals.
 #[derive(Default)]
 pub struct Refusals(Mutex<HashMap<String, Vec<Refusal>>>);
 
@@ -90,8 +91,8 @@ impl ScriptRun<'_> {
         self.paused.iter().map(|(key, note)| format!("{key} {note}\n")).collect()
     }
 
-    /// Records the refusals, and removes their lines from `output`. Returns the next end of a pause. A refusal without a note
-    /// does not count for that, because it is not why a check fails.
+    /// Records the refusals, and removes their lines from `output`. Returns when the next pause ends. A refusal without a note does not
+    /// count for that time, because it is not the reason why a check fails.
     pub fn end(self, output: &mut CheckOutput) -> Option<NextTry> {
         let exit_code = match output.end {
             CheckEnd::Exited(code) if !output.truncated => Some(code),
@@ -133,7 +134,7 @@ impl ScriptRun<'_> {
 }
 
 impl NextTry {
-    /// Puts the time before a reason, because a reason often ends with a command to copy.
+    /// Puts the time of the next try before `reason`, because a reason often ends with a command that the user may copy.
     pub fn before(self, reason: &str) -> String {
         format!("next try after {} UTC: {reason}", self.0.strftime("%H:%M:%S"))
     }

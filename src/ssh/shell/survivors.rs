@@ -19,10 +19,10 @@ use super::{CheckEnd, CheckLimits, CheckOutput, Script, shells};
 
 /// The length of the clock ticks in which `/proc` gives the start of a process.
 const TICK_MS: u128 = 10;
-/// How much later than its end the result of a script may arrive, because its shell waits for the processes that are left.
+/// The result of a script may arrive this much later than the script's end, because its shell waits for the processes that are left.
 const SLACK: Duration = Duration::from_millis(600);
 
-/// Runs one check on one node, at most once at a time.
+/// Runs one check on one node, and never two runs of it at the same time.
 #[derive(Default)]
 pub struct SingleRun(Mutex<Option<TimedOutRun>>);
 
@@ -179,7 +179,7 @@ impl TimedOutRun {
         let mut processes: Vec<Process> = output.lines().filter_map(Process::parse).collect();
         let now_tick = processes.pop()?.start_tick;
         let began_tick = *self.began_tick.get_or_insert(now_tick.saturating_sub(ticks(elapsed)));
-        // After a reboot, or if its number is in use again, the session is another one.
+        // The session id means a different session after a reboot, or if the id has been reused.
         let has_new_leader = processes
             .iter()
             .any(|process| process.survivor.pid == self.session && process.start_tick > self.session_tick);
@@ -201,7 +201,7 @@ impl TimedOutRun {
 
 impl Process {
     fn parse(line: &str) -> Option<Process> {
-        // The name may contain any character, so only its last parenthesis ends it.
+        // The name of a process may contain any character, so only the last parenthesis in the line ends it.
         let (pid, rest) = line.split_once(" (")?;
         let (name, fields) = rest.rsplit_once(") ")?;
         let fields: Vec<&str> = fields.split(' ').collect();

@@ -23,7 +23,7 @@ pub struct Marked {
     pub token: String,
     /// The epoch of its marker, or a later one if it is not known. A command with a still later marker is never ended.
     pub epoch: u64,
-    /// The same as when the command was started.
+    /// The sudo settings with which the command was started.
     pub sudo: Option<Sudo>,
     /// The time between SIGTERM and SIGKILL.
     pub grace: Duration,

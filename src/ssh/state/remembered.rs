@@ -9,7 +9,7 @@ use std::hash::{BuildHasher, RandomState};
 
 use super::super::quote;
 
-/// A shorter text is sent each time.
+/// The minimum size of a piece. A shorter text is not remembered, but sent each time.
 const PIECE_BYTES_MIN: usize = 256;
 /// A piece ends with the first line that makes it this long. A longer line than that is sent each time.
 const PIECE_BYTES_MAX: usize = 4096;
@@ -18,24 +18,24 @@ const CUT_EVERY: usize = 16;
 /// How many pieces a shell keeps. All packs together have fewer.
 const PIECES_MAX: usize = 256;
 
-/// The pieces that one shell has. That at index N is in its variable `_kN`.
+/// The pieces that one shell remembers. The piece at index N is in the shell's variable `_kN`.
 #[derive(Default)]
 pub(crate) struct Remembered {
     pieces: Vec<Piece>,
-    /// Its key is random, so nobody can write two pieces that have the same hash.
+    /// The hasher has a random key, so nobody can write two pieces that have the same hash.
     hasher: RandomState,
     scripts: u64,
 }
 
 struct Piece {
     hash: u64,
-    /// The number of the last script that had it.
+    /// The number of the last script that contained this piece.
     last_use: u64,
 }
 
 impl Remembered {
-    /// Returns shell code that gives the text to the variable `name`. The shell must run it, or be closed. The lines that have
-    /// one of the first `secret_bytes` are not remembered.
+    /// Returns shell code that assigns the text to the variable `name`. The shell must run this code, or be closed. Lines that contain any
+    /// of the first `secret_bytes` are not remembered.
     pub(crate) fn assign(&mut self, name: &str, text: &str, secret_bytes: usize) -> String {
         self.scripts += 1;
         let (secret, mut rest) = text.split_at(whole_lines(text, secret_bytes));
@@ -82,7 +82,7 @@ impl Remembered {
     }
 }
 
-/// The length of the lines that have one of the first `bytes`.
+/// Returns the total length of the lines that contain any of the first `bytes` bytes.
 fn whole_lines(text: &str, bytes: usize) -> usize {
     let Some(last) = bytes.checked_sub(1) else { return 0 };
     let line_end = text.as_bytes().get(last..).and_then(|rest| memchr::memchr(b'\n', rest));

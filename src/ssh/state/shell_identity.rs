@@ -24,7 +24,7 @@ impl Isolation {
 pub(crate) struct Identity {
     pub(crate) isolation: Isolation,
     pub(crate) pid: u32,
-    /// `None` if the node does not report it.
+    /// The start time of the shell's process. `None` if the node does not report it.
     pub(crate) start: Option<u64>,
 }
 
@@ -33,7 +33,7 @@ impl Identity {
     pub(crate) fn parse(value: &[u8]) -> Option<Self> {
         let mut parts = std::str::from_utf8(value).ok()?.split(':');
         let isolation = Isolation::from_letter(parts.next()?.as_bytes())?;
-        // `kill` would treat 1 and 0 as a request to signal all processes.
+        // A process id of 0 or 1 is not accepted, because `kill` would treat it as a request to signal all processes.
         let pid = parts.next()?.parse().ok().filter(|pid| *pid > 1)?;
         let start = parts.next()?.parse().ok();
         Some(Self { isolation, pid, start })

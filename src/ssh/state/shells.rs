@@ -23,7 +23,7 @@ const SPARE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The shells of one connection.
 pub(crate) struct Shells {
     pub(crate) places: Arc<Semaphore>,
-    /// Limits the number of shells that run slow scripts: one less than all.
+    /// Limits the shells that run slow scripts to one less than the total, so that one is left for fast scripts.
     pub(crate) slow_places: Arc<Semaphore>,
     /// Shells without a check. The last one was used most recently.
     pub(crate) idle: Mutex<Vec<Parked>>,
@@ -110,7 +110,7 @@ impl Shells {
 
 /// A shell that waits for its next check. It ends when this is dropped.
 pub(crate) struct Parked {
-    /// Empty if the shell has ended meanwhile.
+    /// The shell's session. It is `None` if the shell has ended meanwhile.
     pub(crate) session: Arc<Mutex<Option<Session>>>,
     pub(crate) identity: Identity,
     pub(crate) remembered: Remembered,

@@ -20,7 +20,7 @@ pub(crate) struct Spare {
     pub(crate) begun: AtomicU64,
     /// Whether a session is being opened, or will be soon.
     pub(crate) is_coming: AtomicBool,
-    /// The server allows no further session, or closes them too early.
+    /// Whether preparing a session is useless, because the server allows no further session or closes it too early.
     pub(crate) is_useless: AtomicBool,
 }
 

@@ -13,7 +13,7 @@ const VERDICT_LIFE: Duration = Duration::from_secs(60 * 60);
 /// How sudo has answered a login that wanted to become root.
 pub(crate) enum SudoAnswer {
     Accepted,
-    /// This is sudo's reason.
+    /// sudo has refused. The text is its reason.
     Refused(String),
 }
 

@@ -42,11 +42,11 @@ const CLOSING_MAX: Duration = Duration::from_secs(24 * 3600);
 pub struct MajorityWatch {
     handle: Handle,
     file: Option<PathBuf>,
-    /// It is kept after its end, because other survivors may still ask for it.
+    /// The latest outage. It is kept after its end, because other surviving peers may still ask for it.
     last: Arc<Mutex<Option<Outage>>>,
 }
 
-/// What one round leaves for the next.
+/// The state that one round of checks passes to the next.
 struct Progress {
     /// The outage that is ongoing, or whose end has not been reported yet.
     current: Option<Outage>,
@@ -152,7 +152,8 @@ impl MajorityWatch {
                 Err(()) => silent.push(name),
                 Ok(other) => {
                     let is_involved = other.is_some_and(|other| outage.merge(&other));
-                    // A survivor may notice the loss a moment later than this one.
+                    // While the outage lasts, wait even for a survivor that has not reported it, because that peer may notice the loss a
+                    // moment later.
                     if id < local && (is_involved || outage.ended.is_none()) {
                         delay += DELAY_PER_PEER;
                     }
@@ -203,7 +204,7 @@ impl MajorityWatch {
 
     fn delete_file(&self) {
         if let Some(file) = &self.file {
-            // If the file stays, the next start finds that nothing is left to send.
+            // An error is ignored. If the file stays, the next start finds that nothing is left to send.
             let _ = std::fs::remove_file(file);
         }
     }

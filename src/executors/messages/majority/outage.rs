@@ -16,10 +16,10 @@ const STANDSTILL_MIN: Duration = Duration::from_secs(60);
 const NAME: &str = "rscaler.majority-lost";
 const TIME: &str = "%b %d %H:%M:%S UTC";
 
-/// Peers exchange and store this as JSON, so a new field needs a default.
+/// A period without a majority. Peers exchange and store this as JSON, so a new field needs a default.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Outage {
-    /// The last replicated time that this peer saw before.
+    /// The last replicated time that this peer saw before the outage.
     pub(super) began: Clock,
     /// The replicated time soon after the majority was back.
     pub(super) ended: Option<Clock>,
