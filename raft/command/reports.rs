@@ -83,7 +83,8 @@ pub enum EndingResult {
     /// The receiver has permanently rejected the message. The task has failed, and is not tried again.
     #[since(level::DELIVERIES)]
     Refused,
-    /// The receiver of a message asks for a pause. For some hours, this does not count as a try for [`rscaler_model::Retry`].
+    /// The receiver of a message asks to have it sent again later. In the first 6 hours after the task was created, such an attempt
+    /// does not count toward the limit of [`rscaler_model::Retry`].
     #[since(level::DELIVERIES, fields = 1)]
     Postponed {
         /// The length of the pause. It is 0 if the receiver gives no length.

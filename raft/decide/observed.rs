@@ -70,7 +70,8 @@ pub struct Policy {
     pub renewal_waits_for: Option<Name>,
     /// Set if the policy's pool has no free host. This is checked only if a machine is marked or broken.
     pub full_pool: Option<FullPool>,
-    /// The most hosts that a rule asks for, whatever the bounds are. It is observed only while a listed host fails the health check.
+    /// The highest number of hosts that any scaling rule asks for, before the minimum and maximum are applied.
+    /// It is set only while a host that the balancers should list, or still list, fails the health check.
     pub demand: Option<u32>,
     /// Whether a host that is no member stays listed, because a balancer fails or a restored cluster waits.
     /// The rules don't measure the load of that host.

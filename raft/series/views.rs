@@ -131,7 +131,8 @@ impl SeriesStore {
         true
     }
 
-    /// Must be called before a series is removed or renamed, so that the checkpoint still gets its present key.
+    /// Saves the current key of a series if the running checkpoint still has to write it. Must be called before the series is
+    /// removed or renamed.
     pub(super) fn keep_key_for_views(&mut self, id: SeriesId) {
         if self.views.made.remove(&id)
             && let Some(entry) = self.dictionary.entry(id)

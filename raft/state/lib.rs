@@ -287,8 +287,8 @@ pub struct FileVersion {
     pub content: std::sync::Arc<[u8]>,
 }
 
-/// Whether a row is a measurement: the name or the open samples of a series, or the result of a check. These are stored apart from the
-/// other rows, so the answer for a key is part of the format.
+/// Whether a row is a measurement: the name or the open samples of a series, or the result of a check. Measurements are stored
+/// separately from the other rows, so changing the result of this function for a key changes the storage format.
 pub fn is_measurement(key: &[u8]) -> bool {
     matches!(
         key.first(),

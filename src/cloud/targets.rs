@@ -27,7 +27,8 @@ pub async fn begin(provider: &dyn Provider, transition: &Transition) -> Result<(
     let instance = &transition.host().instance;
     let called = call_all(provider, &transition.calls(Instance::default())).await;
     match called {
-        // A refusal is ignored, because somebody else may have deregistered the machine. If not, `advance` gets the same refusal.
+        // When the machine is leaving, ignore a refused call: somebody else may have deregistered the machine already.
+        // If the machine is still registered, `advance` repeats the call and returns the error.
         Ok(()) | Err(ProviderError::Refused(_)) if transition.is_leaving() => {
             provider.leave_service(instance).await
         }

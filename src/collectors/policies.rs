@@ -77,7 +77,7 @@ impl ScheduledWork for Policies {
         PERIOD
     }
 
-    /// Logs nothing. The state notices that the policy's readings are old.
+    /// Logs nothing. A task that panics delivers no new readings for its policy, and the state machine detects outdated readings.
     fn log_panic(_error: &JoinError) {}
 }
 

@@ -40,8 +40,9 @@ impl<A> Default for Batch<A> {
 }
 
 impl<A> Batch<A> {
-    /// The answer to a request that includes `id`, and whether it had other ids too. One of the callers sends it with its `send`.
-    /// Cancel safe: another caller takes over.
+    /// Adds `id` to the next shared request. Returns the answer, and whether the request also contained other ids.
+    /// Only one of the waiting callers sends the request, by calling its own `send`.
+    /// Cancel safe: if that caller is cancelled, another caller sends the request.
     pub(super) async fn read<F>(&self, id: &str, send: impl FnOnce(Vec<String>) -> F) -> (Arc<A>, bool)
     where
         F: Future<Output = A>,

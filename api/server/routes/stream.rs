@@ -31,8 +31,8 @@ pub(crate) enum Form {
     Events,
     /// One JSON object per line. The last line is a problem.
     Lines,
-    /// One JSON line as the answer to each item of the request. The stream just ends, because items without an answer
-    /// may or may not have been applied.
+    /// One JSON line answers each item of the request. If the stream ends early, no error line is sent, because the items that have
+    /// no answer yet may already have been applied.
     Replies,
     /// Text. The last line has the reason, and the transfer is aborted, so that programs notice that the text is
     /// incomplete.

@@ -312,7 +312,7 @@ pub(super) fn send_failed_runs(state: &mut State, source: (Kind, Name)) {
 pub(super) fn send(state: &mut State, receiver: &Name, message: Notification) {
     let (kind, trigger) = message.source.clone();
     let is_repair = kind == Kind::Trigger && message.status == Status::Failed;
-    // If only the trigger's job names the pager, the pager has no keys for the trigger's incidents.
+    // A pager has keys for the trigger's incidents only if the trigger itself notifies it, and not just its job.
     let has_keys = state.is_pager(receiver)
         && state
             .trigger(&trigger)

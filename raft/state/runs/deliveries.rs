@@ -10,7 +10,7 @@ use crate::State;
 use rscaler_command::{Delivery, Rejection, RejectionKind};
 use rscaler_model::{Elapsed, Name, RunId, stored};
 
-/// Each job remembers this many request ids, in addition to the ids from the last [`PERIOD`].
+/// Each job remembers at most this many request ids. Ids from the last [`PERIOD`] count too, but are kept even beyond the limit.
 const KEPT_MAX: usize = 2000;
 /// The webhook of a job may start at most this many runs within [`PERIOD`].
 const RATE_MAX: usize = 60;

@@ -258,7 +258,8 @@ pub fn retry_steps(
     Ok(steps.into_iter().map(Planned::into_parts).collect())
 }
 
-/// Whether an action may read a variable. The answer is false only if the text of an inline script shows that it does not.
+/// Whether an action may read a variable. A command may, unless its script and arguments are inline and do not name the variable.
+/// Fabric and playbooks always may. So does any action that has a parameter of that name and whose `script.is_inline` is false.
 pub(crate) fn may_read(action: &Action, variable: &str) -> bool {
     let may_name = |text: &Value| !matches!(text, Value::Inline(text) if !text.contains(variable));
     match &action.kind {

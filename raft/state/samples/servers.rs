@@ -65,7 +65,8 @@ pub struct Server {
     pub health: Health,
     /// Explains the health in words for people. Empty if the server is up.
     pub reason: String,
-    /// The login that could read the server if it got the pack's grant. It is empty if a grant would not help.
+    /// The user name that lacks permission to read this server. The pack's grant script can give it that permission.
+    /// Empty if that script would not help.
     pub grant: String,
 }
 

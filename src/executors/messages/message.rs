@@ -477,7 +477,7 @@ impl Message {
         lines
     }
 
-    /// The first alerts are those of the details.
+    /// Returns the lines for the detail and the alert at `position`. If both lists have an entry there, the two belong together.
     fn lines_about(&self, position: usize) -> Vec<String> {
         let detail = self.details.get(position);
         let alert = self.alerts.get(position);

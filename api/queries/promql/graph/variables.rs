@@ -74,7 +74,7 @@ impl<'a> Template<'a> {
     }
 
     /// Replaces the variables and parses the query. A variable at the start of a range gets its value from `of_ranges`, and any other from
-    /// `usual`.
+    /// `usual`. `$__interval_ms` always gets its value from `usual`.
     fn filled(&self, usual: Values, of_ranges: Values) -> Result<Query> {
         Query::parse(&PARTS.replace_all(self.text, |part: &Captures| {
             let before = part.name("before").map_or("", |before| before.as_str());

@@ -117,7 +117,7 @@ impl PushedSample<'_> {
         self.cluster.as_deref().map_or((Kind::Node, &self.node), |cluster| (Kind::Cluster, cluster))
     }
 
-    /// The labels with the instance, and without the JVM.
+    /// Returns the sample's labels without the `jvm` label. If the `instance` field is set, it is added as a label.
     fn own_labels(&self) -> Labels {
         let labels = self.labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         Labels::new(

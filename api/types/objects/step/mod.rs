@@ -161,7 +161,7 @@ impl When {
 }
 
 impl Step {
-    /// The field `steps` of a document.
+    /// Converts stored steps to the form that they have in the `steps` field of a document.
     pub(crate) fn show_all(steps: &[rscaler_model::Step]) -> Vec<Step> {
         steps.iter().map(Into::into).collect()
     }

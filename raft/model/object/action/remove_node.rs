@@ -16,7 +16,7 @@ pub struct RemoveNodeAction {
     pub choose: Choose,
     /// The actions that run on the node before it is deleted, in order.
     pub steps: Vec<MachineStep>,
-    /// The part of the removal that this step of a run performs. A stored action always has the first part.
+    /// Which part of the removal this step of a run performs. In a saved action, this is always [`RemovePart::LeaveService`].
     pub part: RemovePart,
     /// The provider of the machine. It is only set in a run.
     pub source: Option<MachineSource>,

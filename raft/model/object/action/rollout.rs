@@ -100,7 +100,8 @@ impl Action {
             ("canary", spread.canary > 0),
             ("batch", has_batch),
             ("health", spread.health.is_some()),
-            // A limit of 0 counts only for a playbook, because a single `fab` process stops at the first failure anyway.
+            // A limit of 0 means: stop at the first failure. rscaler has to enforce this only for a playbook, because a single
+            // `fab` process stops at the first failure by itself.
             (
                 "max_failures",
                 spread.tolerates_failures() || spread.max_failures_percent == 0 && self.kind.is_playbook(),

@@ -203,7 +203,8 @@ fn host(state: &State, name: &Name) -> BalancerHost {
     }
 }
 
-/// The servers of a group in its last reading. A group is reported after its servers, so a truncated reading does not count.
+/// Returns the servers of `group` in the last complete reading. The group metric is reported after the metrics of its servers,
+/// so its time shows when the last complete reading was taken.
 fn servers(state: &State, host: &Name, metrics: &ServerMetrics, group: &str) -> Option<ServerReading> {
     // Ignore the reading if a quota is reached, because the series of a new server may then be missing.
     if state.checks_of(host).any(|(_, check)| check.full_at(state.clock().wall).is_some()) {

@@ -20,7 +20,7 @@ pub(in crate::runs) fn hold_on_host(state: &State, id: RunId, host: &Name) -> Op
     if present_step(run).is_some_and(|step| state.cleans_up(run, step)) {
         return None;
     }
-    // A mute by labels covers the host if it would cover the same alert there.
+    // A mute can select alerts by their labels. So check the run's alert as if it had fired on this host.
     let mut alert = state.alert_of_run(id).cloned().unwrap_or_default();
     alert.node = Some(host.clone());
     alert.cluster = Some(state.node(host)?.cluster.clone());

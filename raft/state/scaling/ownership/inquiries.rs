@@ -349,7 +349,8 @@ pub(super) fn has_abandoned(state: &State) -> bool {
     state.scaling.owners.get(&()).is_some_and(|owners| !owners.inquiries.abandoned.is_empty())
 }
 
-/// Deletes the rows that were kept after a person's decision only for the comparison.
+/// Deletes the rows of the disowned machines that a person has given up. These rows were kept only so that they could be compared
+/// with the machines that the providers report.
 pub(super) fn drop_abandoned(state: &mut State) {
     if state.disowned_owners().is_empty() {
         for node in Vec::from_iter(state.scaling.disowned.iter().map(|(node, _)| node.clone())) {
