@@ -10,7 +10,7 @@ use rscaler_model::{Actor, Kind, Name, Timestamp};
 use rscaler_querier::Querier;
 use rscaler_state::{Expressions, State};
 use tokio::task::{AbortHandle, JoinError, JoinSet};
-use tracing::{debug, instrument};
+use tracing::{debug, error, instrument};
 
 use super::clusters::SUBMIT_TIMEOUT;
 use super::evaluation::{Pass, QueryPermits, ScheduledWork, responsible_peer};
@@ -77,8 +77,9 @@ impl ScheduledWork for Policies {
         PERIOD
     }
 
-    /// Logs nothing. A task that panics delivers no new readings for its policy, and the state machine detects outdated readings.
-    fn log_panic(_error: &JoinError) {}
+    fn log_panic(error: &JoinError) {
+        error!(%error, "the evaluation of a scaling policy panicked");
+    }
 }
 
 fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Expressions> {
