@@ -1,4 +1,6 @@
 //! The metrics of the API, and of the control plane as this peer sees it, for `/metrics`.
+//!
+//! `docs/reference/metrics.md` shows each help text, followed by the comment above it that begins with `Manual`.
 
 mod fleet;
 
@@ -107,10 +109,13 @@ impl Metrics {
     pub(crate) fn new() -> Metrics {
         let mut registry = Registry::with_prefix("rscaler");
         let requests = Family::default();
+        // Manual (counter): The labels are `method`, `route` and `status`.
         registry.register("api_requests", "Requests answered, by route and status", requests.clone());
         let seconds = Family::<_, _, fn() -> _>::new_with_constructor(buckets);
+        // Manual: This is a histogram with the label `route`.
         registry.register("api_request_seconds", "Time until an answer began", seconds.clone());
         let left_out = Counter::default();
+        // Manual (counter): They arrived by remote write.
         registry.register(
             "remote_write_left_out",
             "Samples of push counters that were sent to this peer, but not stored",
@@ -120,6 +125,7 @@ impl Metrics {
         registry.register("objects", "Configuration objects, by kind", objects.clone());
         let kept_bytes = Family::default();
         let kept_bytes_max = Family::default();
+        // Manual: The label `what` names the data.
         registry.register(
             "kept_bytes",
             "Stored bytes of data that has a limit: configuration, runs, output, events, remembered requests",
@@ -165,9 +171,13 @@ impl Metrics {
             ),
             series: level("series", "Series of samples"),
             series_max: level("series_max", "Maximum number of series"),
+            // Manual: It covers their names and their newest samples.
             series_memory: level("series_memory_bytes", "Memory used by series, as counted for its limit"),
             series_memory_max: level("series_memory_max_bytes", "Maximum memory for all series"),
+            // Manual: The newest samples of a series are its *head*. With more than 50,000 series, the metrics of heads and blocks are
+            // updated only every five minutes.
             series_heads: level("series_head_bytes", "Memory that the newest samples take on this peer"),
+            // Manual: This list and that of `rscaler_storage_catalog_bytes` form the index of blocks.
             series_index: level("series_index_bytes", "Memory in which the series list their blocks"),
             series_index_reserved: level(
                 "series_index_reserved_bytes",
@@ -181,7 +191,9 @@ impl Metrics {
             series_block_bytes: level("series_block_bytes", "Bytes of the stored blocks of samples"),
             series_blocks_obsolete: level("series_blocks_obsolete", "Blocks that wait to be deleted"),
             series_sealing: level("series_sealing", "Full heads whose blocks are not stored yet"),
+            // Manual: This number has no quota.
             series_watched: level("series_watched", "Series that triggers read, once for each trigger"),
+            // Manual: A peer that catches up from a Raft snapshot briefly holds its data twice.
             resident_memory: level("resident_memory_bytes", "All memory that this peer takes"),
             series_open_samples: level("series_open_samples", "Samples that are not in a stored block yet"),
             series_former: level("series_former", "Series of hosts that were removed or have moved"),

@@ -8,11 +8,11 @@ use rscaler_model::Name;
 pub const CAUSED_BY_HOST: &str = "caused_by_host";
 
 macro_rules! built_in {
-    ($($variant:ident: $name:literal, $hold_secs:literal;)+) => {
+    ($($(#[$doc:meta])* $variant:ident: $name:literal, $hold_secs:literal;)+) => {
         /// A trigger with which the control plane reports its own troubles. `apply` reads this table, so a change needs a feature level.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
         pub enum BuiltIn {
-            $(#[doc = $name] $variant,)+
+            $($(#[$doc])* $variant,)+
         }
 
         impl BuiltIn {
@@ -32,21 +32,39 @@ macro_rules! built_in {
     };
 }
 
+// The manual shows these doc comments in `docs/reference/triggers.md`.
 built_in! {
+    /// An expression fails in a trigger, in a recording rule, or in a query counter that a trigger uses. The receivers of the affected
+    /// trigger are also notified.
     RuleFails: "rscaler.rule-fails", 10;
+    /// rscaler has given up on a notification, or a receiver has been failing for 5 minutes. The other receivers are notified.
     ReceiverFails: "rscaler.receiver-fails", 0;
+    /// A peer does not answer.
     PeerLost: "rscaler.peer-lost", 120;
+    /// A peer's disk will be full within a week.
     DiskFills: "rscaler.disk-fills", 0;
+    /// Backups fail, or are late.
     BackupOld: "rscaler.backup-old", 900;
+    /// A cluster can't get new hosts, or a scaling rule has no data.
     ScalingFails: "rscaler.scaling-fails", 300;
+    /// A reading or a probe fails, or a Nagios plugin reports a problem. Each server of a pack has its own alert.
     CheckFails: "rscaler.check-fails", 180;
+    /// The certificate of a probed site expires soon.
     CertificateEnds: "rscaler.certificate-ends", 180;
+    /// Samples that an agent sends by remote write are not stored.
     SamplesLost: "rscaler.samples-lost", 180;
+    /// An alert has notified nobody. If this trigger's own alert matches no route either, all default receivers get it.
     AlertUntold: "rscaler.alert-untold", 180;
+    /// Something else keeps a scaling policy from adding or removing hosts. In a cluster without a scaling policy, these reasons raise
+    /// `rscaler.out-of-service` instead.
     ScalingBlocked: "rscaler.scaling-blocked", 300;
+    /// A load balancer fails, or a host is out of service although it is not cordoned, and scaling is not adding or removing it.
     OutOfService: "rscaler.out-of-service", 300;
+    /// Not all hosts in service are known to have their cluster's release.
     ReleasesDiffer: "rscaler.releases-differ", 600;
+    /// A peer has found a problem on its own machine.
     PeerUnwell: "rscaler.peer-unwell", 300;
+    /// Another problem needs a person.
     NeedsCare: "rscaler.needs-care", 300;
 }
 

@@ -4,6 +4,9 @@ use rscaler_labels::Metadata;
 
 /// Each line has the name of a metric without `node_`, and its help text. A name that ends with `*` is a prefix. The first matching line
 /// is used.
+///
+/// A line `## GROUP | TEXT` begins the metrics of a group, or of another topic, for `docs/reference/metrics.md`. It matches no name. A line
+/// without the text continues an earlier group.
 const HELP: &str = include_str!("help.txt");
 
 /// Returns the type and the help text of a metric of this crate, or `None` for other names.

@@ -1,5 +1,7 @@
 //! The metrics of a peer's collectors, executors and session. They are atomic integers, which the API reads for
 //! `/metrics`.
+//!
+//! `docs/reference/metrics.md` shows each help text, followed by the comment above it that begins with `Manual`.
 
 use std::fmt;
 use std::sync::atomic::AtomicU64;
@@ -60,6 +62,7 @@ metrics! {
     checks_in_flight: Gauge, "rscaler_collector_checks_in_flight", "Readings that are running.";
     checks: Counter, "rscaler_collector_checks_total", "Readings that ended, successfully or not.";
     checks_failed: Counter, "rscaler_collector_checks_failed_total", "Readings that failed.";
+    // Manual: Skipped evaluations of triggers and recording rules count too.
     checks_overrun: Counter, "rscaler_collector_checks_overrun_total",
         "Readings that were skipped because the previous one was still running, or because they were late.";
     checks_shed: Counter, "rscaler_collector_checks_shed_total",
@@ -67,6 +70,7 @@ metrics! {
     check_ms: Counter, "rscaler_collector_check_duration_ms_total", "Total duration of readings.";
     lag_ms: Counter, "rscaler_collector_lag_ms_total",
         "Total time by which readings started late.";
+    // Manual: This is the Raft log, which replicates them to the other peers.
     samples_proposed: Counter, "rscaler_collector_samples_proposed_total", "Samples sent to the log.";
     samples_refused: Counter, "rscaler_collector_samples_refused_total",
         "Samples that the control plane refused: duplicates, out of order, not finite, or from a former assignment.";
@@ -84,14 +88,18 @@ metrics! {
         "Bytes of task output that were dropped before they reached the log.";
     reports_retried: Counter, "rscaler_executor_reports_retried_total",
         "Batches of task reports that were not committed at the first attempt.";
+    // Manual: It describes the whole control plane.
     unsteady: Gauge, "rscaler_steadiness_warning",
         "Whether elections, expired leases or lost sessions repeat in the control plane.";
     elections: Counter, "rscaler_steadiness_elections_total",
         "Elections that this peer has seen, without those after a handover.";
+    // Manual: The lease is its permission to start work.
     leases_expired: Counter, "rscaler_steadiness_leases_expired_total",
         "Times that this peer could not renew its lease in time.";
+    // Manual: A peer loses its session if it dies, or does not answer for 40 seconds.
     sessions_lost: Counter, "rscaler_steadiness_sessions_lost_total",
         "Sessions of any peer that ended without an orderly stop.";
+    // Manual: A second with less than 150 ms of delay is not counted.
     delayed_ms: Counter, "rscaler_steadiness_delayed_ms_total",
         "Total time for which this peer did not run when it should have, without short delays.";
     cpu_wait_ms: Counter, "rscaler_steadiness_cpu_wait_ms_total",

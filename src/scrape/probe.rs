@@ -13,6 +13,23 @@ use crate::target::Trail;
 use crate::tls::{Expiry, Tls};
 use crate::{Dial, Error, Target, Trust, excerpt};
 
+// The manual shows the doc comments of these metrics in `docs/reference/metrics.md`.
+
+/// 1 if the probe has succeeded, and otherwise 0.
+const SUCCESS: &str = "probe_success";
+/// How long the probe took.
+const DURATION: &str = "probe_duration_seconds";
+/// 1 if the answer lacks the plain text in `expect_text`. Only a probe with that field has this metric.
+const LACKS_TEXT: &str = "probe_failed_due_to_regex";
+/// The HTTP status of the answer, or 0 without an answer. A `tcp://` probe lacks this metric.
+const HTTP_STATUS: &str = "probe_http_status_code";
+/// 1 if the request used TLS. A `tcp://` probe lacks this metric.
+const USES_TLS: &str = "probe_http_ssl";
+/// The earliest expiry in the server's certificate chain, in seconds since 1970, even if the chain is not trusted.
+const EARLIEST_EXPIRY: &str = "probe_ssl_earliest_cert_expiry";
+/// The days until the chain expires. An expired certificate that the chain does not need, such as an old cross-certificate, is ignored.
+const DAYS_LEFT: &str = "probe_ssl_days_left";
+
 const DAY_SECONDS: f64 = 86_400.0;
 
 /// At most this many bytes of what a port sends are searched for the expected text.
@@ -77,16 +94,16 @@ impl Target {
             trail.note_tls(Some(expiry));
         }
         let mut samples = vec![
-            ("probe_success", f64::from(failure.is_none())),
-            ("probe_http_status_code", f64::from(trail.status)),
-            ("probe_duration_seconds", duration.as_secs_f64()),
-            ("probe_http_ssl", f64::from(trail.is_tls)),
+            (SUCCESS, f64::from(failure.is_none())),
+            (HTTP_STATUS, f64::from(trail.status)),
+            (DURATION, duration.as_secs_f64()),
+            (USES_TLS, f64::from(trail.is_tls)),
         ];
-        samples.extend(expected.text.as_ref().map(|_| ("probe_failed_due_to_regex", f64::from(lacks_text))));
+        samples.extend(expected.text.as_ref().map(|_| (LACKS_TEXT, f64::from(lacks_text))));
         if let Some(expiry) = trail.expiry {
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
-            samples.push(("probe_ssl_earliest_cert_expiry", expiry.earliest as f64));
-            samples.push(("probe_ssl_days_left", (expiry.needed as f64 - now) / DAY_SECONDS));
+            samples.push((EARLIEST_EXPIRY, expiry.earliest as f64));
+            samples.push((DAYS_LEFT, (expiry.needed as f64 - now) / DAY_SECONDS));
         }
         Probed::new(samples, failure)
     }
@@ -128,11 +145,9 @@ pub async fn probe_port(
         Err(_) if is_connected && let Some(text) = text => Some(lacking(text)),
         Err(_) => Some(format!("there was no connection to port {port} of {host} within {limit:?}")),
     };
-    let mut samples = vec![
-        ("probe_success", f64::from(failure.is_none())),
-        ("probe_duration_seconds", start.elapsed().as_secs_f64()),
-    ];
-    samples.extend(text.map(|_| ("probe_failed_due_to_regex", f64::from(is_connected && failure.is_some()))));
+    let mut samples =
+        vec![(SUCCESS, f64::from(failure.is_none())), (DURATION, start.elapsed().as_secs_f64())];
+    samples.extend(text.map(|_| (LACKS_TEXT, f64::from(is_connected && failure.is_some()))));
     Probed::new(samples, failure)
 }
 

@@ -21,11 +21,15 @@ const LOSS_REPORTED_FOR: Duration = Duration::from_secs(3600);
 type Metric = (&'static str, &'static str, MetricType, fn(&Status) -> u64);
 
 const METRICS: [Metric; 5] = [
+    // Manual (counter): The label `store` names the store.
     ("forward_samples_sent", "Samples that a remote store has taken.", Counter, |status| status.sent),
+    // Manual (counter): The label `store` names the store.
     ("forward_retries", "Requests to a remote store that had to be repeated.", Counter, |status| {
         status.retries
     }),
+    // Manual: The label `store` names the store.
     ("forward_samples_waiting", "Samples in the queue for a remote store.", Gauge, |status| status.waiting),
+    // Manual: Each peer has one queue for each remote store, which the label `store` names.
     ("forward_queue_bytes", "Memory of that queue.", Gauge, |status| status.bytes as u64),
     ("forward_queue_max_bytes", "Beyond this, the queue drops its oldest samples.", Gauge, |_| {
         BYTES_MAX as u64
@@ -39,6 +43,11 @@ impl Forwarder {
     }
 }
 
+/// Judges the queue of one remote store.
+///
+/// - `forwarding` fails: The last request to a remote store has failed.
+/// - `forwarding` warns: Samples for a remote store were dropped in the last hour.
+/// - `forwarding` warns: The queue for a remote store is more than half full.
 fn finding(name: &Name, status: Status) -> Finding {
     let Status { sent, waiting, .. } = status;
     let dropped = status.overflowed + status.refused + status.invalid;
@@ -78,6 +87,8 @@ impl Collector for Forwarder {
                 }
             }
         }
+        // Manual (counter): The label `reason` is `overflow` if the queue was full, `refused` if the store refused the request, or
+        // `invalid` if the labels or the timestamp can't be sent.
         let help = "Samples that were given up. A store may have kept some of a request that it refused.";
         let mut family = encoder.encode_descriptor("forward_samples_dropped", help, None, Counter)?;
         for (store, status) in &all {

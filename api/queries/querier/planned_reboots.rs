@@ -18,6 +18,7 @@ use rscaler_types::cron::Calendar;
 
 use crate::{Owner, Querier};
 
+/// 1 for 20 minutes after a host's boot, if a run rebooted the host, or it was muted, cordoned or drained during or after the boot.
 pub(crate) const METRIC: &str = "rscaler_planned_reboot";
 /// The offered trigger that reports a reboot for ten minutes.
 const TRIGGER: &str = "reboot";

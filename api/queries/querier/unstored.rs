@@ -7,13 +7,13 @@ use rscaler_promql::{Rollup, Samples, SeriesSet, StorageError};
 
 use crate::{Owner, Querier, planned_reboots};
 
-/// This metric has the labels of each node.
+/// 1 for each host, with the host's labels. Each label's name has the prefix `label_`.
 const NODE_LABELS: &str = "rscaler_node_labels";
-/// This metric has the reason of the failure for each counter whose last reading on a node has failed.
+/// 1 for each counter whose last reading on a host has failed. The label `job` is the counter's name, and `reason` says why it failed.
 const CHECK_FAILURE: &str = "rscaler_check_failure";
-/// This metric has the `type` of each counter. The label `job` is the counter's name.
+/// 1 for each counter, with its name in the label `job`, and its type in `type`.
 const COUNTER_INFO: &str = "rscaler_counter_info";
-/// This metric has the source and the pattern of each `log` of a counter. A sender of samples can't forge it.
+/// 1 for each log that a `linux` counter watches, with the labels `job`, `log`, `file`, `unit` and `match`. A sender of samples can't forge it.
 const LOG_INFO: &str = "rscaler_log_info";
 const FAILURES_MAX: usize = 20_000;
 const SPACING_MS: i64 = 60_000;

@@ -25,17 +25,21 @@ pub(super) struct FleetMetrics {
 impl FleetMetrics {
     pub(super) fn register(registry: &mut Registry) -> FleetMetrics {
         let metrics = FleetMetrics::default();
+        // Manual: The label `acknowledged` is `true` or `false`. All peers report the same value.
         registry.register("incidents_open", "Incidents that have not ended", metrics.incidents.clone());
+        // Manual: The label `reason` is the first that `rscaler describe host` shows. All peers report the same value.
         registry.register(
             "hosts_out_of_service",
             "Hosts that are out of service, each under its first reason",
             metrics.out_of_service.clone(),
         );
+        // Manual: Heartbeats and the messages of steps are not counted. All peers report the same value.
         registry.register(
             "messages_waiting",
             "Notifications that are queued, are being sent, or wait for a retry",
             metrics.messages_waiting.clone(),
         );
+        // Manual (counter): Heartbeats and the messages of steps are not counted. All peers report the same value.
         registry.register(
             "messages_given_up",
             "Notifications that were not delivered and will not be tried again",

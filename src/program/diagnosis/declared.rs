@@ -8,6 +8,9 @@ use super::Machine;
 impl Machine {
     /// Reports the listed addresses at which another control plane runs. If there are none, it reports the listed addresses that have no
     /// peer.
+    ///
+    /// - `peers` fails: The addresses in the setting `peers` belong to two control planes.
+    /// - `peers` warns: A peer that the setting `peers` lists has not joined.
     pub(crate) fn check_declared(&self, state: &State) -> Option<Finding> {
         let rivals = self.rivals.as_ref().map(|rivals| rivals.borrow().addrs.join(", "));
         if let Some(rivals) = rivals.filter(|addrs| !addrs.is_empty()) {

@@ -41,6 +41,10 @@ impl Demand {
         }
     }
 
+    /// Compares the demand with its quotas, and with the memory of the machine.
+    ///
+    /// - `memory` fails: The series have reached their memory quota, so new series are refused.
+    /// - `memory` warns: A peer uses more than three quarters of its machine's memory, or its series will once the retention is full.
     fn judge(self, resident: u64, machine: u64) -> Finding {
         let series = self.heads + self.index + self.rollups + self.triggers;
         let message = format!(

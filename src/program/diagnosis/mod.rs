@@ -98,6 +98,8 @@ impl Machine {
 }
 
 /// Whether the next start would succeed with the files as they are now.
+///
+/// - `certificates` fails: A peer's next start would fail because of its `api_cert` or `api_key`.
 fn check_certificate_files(files: &TlsFiles) -> Finding {
     match usable_certificate(files) {
         Ok(certificate) => check_expiry(&files.cert.display().to_string(), &certificate),
@@ -120,6 +122,10 @@ fn read_pem(path: &Path) -> anyhow::Result<String> {
 }
 
 /// Checks how long a certificate is still valid. `what` names the certificate in the finding.
+///
+/// - `certificates` fails: A certificate that you gave a peer can't be parsed.
+/// - `certificates` fails: A certificate that you gave a peer has expired.
+/// - `certificates` warns: A certificate that you gave a peer expires within 30 days.
 pub(crate) fn check_expiry(what: &str, certificate: &Certificate) -> Finding {
     let renew = "renew it if it is your own, and reload the peer (`systemctl reload rscaler`, or SIGHUP)";
     let ends = match certificate.ends() {

@@ -16,6 +16,11 @@ use rscaler_sandbox::python::{Python, PythonChoice};
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 const RESTART: &str = "restart the peer: `sudo systemctl restart rscaler`";
 
+/// Starts the peer's Java.
+///
+/// - `java` fails: Java was removed or replaced after the peer started.
+/// - `java` fails: Java does not start on a peer.
+/// - `java` warns: Java was installed after the peer started.
 pub(super) async fn check_java(machine: &Machine) -> Finding {
     const CHECK: &str = "java";
     let options = rscaler_jvm::Options::new(&machine.java);
@@ -43,6 +48,11 @@ pub(super) async fn check_java(machine: &Machine) -> Finding {
     }
 }
 
+/// Starts the peer's Python.
+///
+/// - `python` fails: Python was removed or replaced after the peer started.
+/// - `python` fails: Python does not start on a peer.
+/// - `python` warns: Python was installed after the peer started.
 pub(super) async fn check_python(machine: &Machine) -> Finding {
     const CHECK: &str = "python";
     let Some(python) = python::find(&machine.python) else {
@@ -61,6 +71,11 @@ pub(super) async fn check_python(machine: &Machine) -> Finding {
     })
 }
 
+/// Checks that Python has what Fabric and Ansible need.
+///
+/// - `python` warns: Python is older than 3.11, which Ansible needs. Fabric needs 3.9.
+/// - `python` warns: Python lacks the module `ensurepip` (on Debian, `python3-venv`), so it can't install Fabric and Ansible.
+/// - `python` warns: The OpenSSH client, which Ansible needs, is missing.
 async fn try_python(python: &Python) -> Result<Finding, String> {
     const CHECK: &str = "python";
     let version = python.version().await.map_err(|error| error.to_string())?;
@@ -86,6 +101,8 @@ fn has_ssh_client() -> bool {
 }
 
 /// Checks how scripts are confined, and also returns whether they may run. The first call starts processes and waits for them.
+///
+/// - `confinement` warns: A peer's sandbox can use Landlock, but no Linux namespaces.
 pub(super) fn check_confinement(machine: &Machine) -> (Finding, bool) {
     const CHECK: &str = "confinement";
     if rscaler_sandbox::is_exposed(&machine.data_dir) {
@@ -109,6 +126,8 @@ pub(super) fn check_confinement(machine: &Machine) -> (Finding, bool) {
 }
 
 /// The warning that scripts can't be confined, and whether this peer runs them anyway.
+///
+/// - `confinement` warns: A peer has no sandbox. It refuses Fabric and Ansible tasks, or runs them unconfined if `allow_unconfined` is set.
 fn unconfined(machine: &Machine, why: &str, advice: &str) -> (Finding, bool) {
     let effect = if machine.allow_unconfined {
         "scripts run unconfined and can read this peer's keys"

@@ -16,6 +16,10 @@ const CHECK: &str = "disks";
 /// If the free space exceeds the peer's needs by less than this, there is little time left to act.
 const SPARE_BYTES_MIN: u64 = 1 << 30;
 
+/// Checks the free space of the data directory, and looks for damaged files.
+///
+/// - `disks` fails: A peer can't examine its data directory.
+/// - `disks` warns: A peer has moved damaged files aside, into a directory `state.damaged-N`.
 pub(super) fn check(data_dir: &Path, trend: &DiskTrend) -> Vec<Finding> {
     let shown = data_dir.display();
     match data_dir.read_dir() {
@@ -42,6 +46,8 @@ pub(super) fn check(data_dir: &Path, trend: &DiskTrend) -> Vec<Finding> {
 }
 
 /// A warning if the limit for open files is too low for a large fleet.
+///
+/// - `disks` warns: A peer's limit of open files is below 4,096.
 pub(super) fn check_open_files() -> Option<Finding> {
     let limit = getrlimit(Resource::Nofile).maximum.filter(|limit| *limit < open_files::ENOUGH)?;
     let message = format!("only {limit} files may be open, and each host and client needs one");
@@ -61,6 +67,11 @@ fn space(data_dir: &Path, trend: &DiskTrend) -> anyhow::Result<Finding> {
     Ok(judge(data_dir, free_bytes(data_dir)?, enough_bytes(data_dir)?, trend.time_left()))
 }
 
+/// Compares the free space with the peer's needs.
+///
+/// - `disks` fails: A peer has less free space than it needs.
+/// - `disks` warns: A peer's disk will be full within a week.
+/// - `disks` warns: A peer has less than 1 GiB more free space than it needs.
 fn judge(data_dir: &Path, free: u64, needed: u64, time_left: Option<Duration>) -> Finding {
     let message = format!("{} free for {}; the peer needs {}", size(free), data_dir.display(), size(needed));
     let advice = "free space or enlarge the disk. To keep fewer samples, lower `keep_raw` or `keep_bytes` with `rscaler settings set --now`";

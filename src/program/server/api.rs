@@ -268,6 +268,7 @@ impl OwnMetrics {
         });
         let help = "Whether this control plane was restored paused, and has not been resumed.";
         encode(encoder, "paused", help, &ConstGauge::new(i64::from(is_paused)))?;
+        // Manual: The label `plan` names the plan.
         let help = "The age of the last good backup of each plan.";
         let mut ages = encoder.encode_descriptor("backup_plan_age_seconds", help, None, MetricType::Gauge)?;
         for (plan, age) in plans.iter().filter_map(|(plan, age, _)| Some((plan.as_str(), (*age)?))) {
@@ -287,16 +288,19 @@ impl Collector for OwnMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         let damage = self.blocks.damage_found();
         let of_blocks = [
+            // Manual (counter): The peer then fetches the block from another peer.
             (
                 "storage_damaged_reads",
                 "Reads of samples that failed because this peer's block is damaged.",
                 damage.reads,
             ),
+            // Manual (counter): No samples were lost.
             (
                 "storage_blocks_replaced",
                 "Damaged blocks that were replaced by copies from other peers.",
                 damage.replaced,
             ),
+            // Manual (counter): Their samples leave a gap in graphs.
             (
                 "storage_blocks_lost",
                 "Damaged blocks that were given up, because no other peer has them.",
@@ -323,6 +327,7 @@ impl Collector for OwnMetrics {
             encode(&mut encoder, "disk_left_seconds", help, &ConstGauge::new(left.as_secs()))?;
         }
         self.encode_backups(&mut encoder)?;
+        // Manual: The label `cause` has a value such as `cpu` or `disk`. Alert on `max by (cause) (rscaler_steadiness_cause) == 1`.
         let help = "Whether this is a likely cause of rscaler_steadiness_warning.";
         let mut causes = encoder.encode_descriptor("steadiness_cause", help, None, MetricType::Gauge)?;
         for (cause, is_warned) in self.observer.warned_causes() {

@@ -120,6 +120,9 @@ fn some_of(names: &[String]) -> String {
     }
 }
 
+/// Checks that some peer has Java, if the configuration needs it.
+///
+/// - `java` fails: A JVM profile connects over RMI, and no live peer has Java.
 async fn check_need_for_java(client: &Client, abilities: Abilities) -> Result<Vec<Finding>, Error> {
     if abilities.java {
         return Ok(Vec::new());
@@ -134,6 +137,9 @@ fn uses_rmi(profile: &Value) -> bool {
     profile["transport"] == "rmi" || profile["transport"] == "rmi-over-ssh"
 }
 
+/// Checks that some peer can run Python, if the configuration needs it.
+///
+/// - `python` fails: There are Fabric or Ansible actions, and no live peer has both Python and a sandbox to run them in.
 async fn check_need_for_python(client: &Client, abilities: Abilities) -> Result<Vec<Finding>, Error> {
     if abilities.scripts != Some(false) {
         return Ok(Vec::new());

@@ -10,6 +10,11 @@ use crate::config::Config;
 use crate::diagnosis::Machine;
 
 /// Runs the local checks. `given` names the settings file of a peer that was not installed from the package.
+///
+/// - `settings` fails: No peer answers, and the settings of the peer on this machine are invalid.
+/// - `settings` fails: No peer answers, and the data directory on this machine has no data of a peer.
+/// - `settings` warns: No peer answers, and this machine's setting `log` has an unknown level, or `api_url` or `peer_advertise` is a
+///   wildcard address.
 pub(super) async fn check(given: Option<&Path>) -> Vec<Finding> {
     let file = given.unwrap_or(Path::new(SETTINGS_FILE));
     let mut findings =
@@ -56,6 +61,9 @@ pub(super) async fn check(given: Option<&Path>) -> Vec<Finding> {
     findings
 }
 
+/// Asks systemd whether the peer's service runs.
+///
+/// - `service` fails: No peer answers, and `rscaler.service` is not active on this machine. The message shows the end of its log.
 async fn check_service() -> Finding {
     const CHECK: &str = "service";
     let (state, status) =
@@ -74,6 +82,9 @@ async fn check_service() -> Finding {
     )
 }
 
+/// Asks systemd whether this machine's clock is synchronised.
+///
+/// - `clocks` warns: No peer answers, and this machine's clock is not synchronised.
 async fn check_clock() -> Finding {
     const CHECK: &str = "clocks";
     match service::run("timedatectl", &["show", "--property=NTPSynchronized", "--value"]).await {

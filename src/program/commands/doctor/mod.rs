@@ -2,6 +2,8 @@
 //!
 //! If a peer answers, [`peers`] has every peer examine its own machine, and [`fleet`] looks at what the control plane does.
 //! Otherwise [`local`] examines this machine.
+//!
+//! A function that can report a failure or a warning lists each case in its doc comment. `docs/reference/doctor.md` is generated from these lists.
 
 mod fleet;
 mod local;
@@ -94,6 +96,8 @@ pub(crate) async fn run(at: &Where, format: Format, args: DoctorArgs) -> Done {
 }
 
 /// Returns the finding that says why the list of peers could not be read.
+///
+/// - `peers` fails: No peer answers, or the token is refused.
 fn unreachable(failure: &Failure) -> Finding {
     let general_advice = match failure {
         Failure::Usage(_) => {

@@ -104,6 +104,10 @@ async fn ask(client: &Client, peer: &Peer) -> Result<Answer, Error> {
     Ok(Answer { diagnosis, sent, received: Timestamp::now() })
 }
 
+/// Checks that the control plane has a leader, and can lose a peer.
+///
+/// - `peers` fails: There is no leader.
+/// - `peers` warns: There are fewer than three voters.
 fn check_quorum(all: &[Peer], running: &[&Peer], has_leader: bool) -> Finding {
     const CHECK: &str = "peers";
     let voters = all.iter().filter(|peer| peer.role != PeerRole::Learner).count();
@@ -123,6 +127,10 @@ fn check_quorum(all: &[Peer], running: &[&Peer], has_leader: bool) -> Finding {
     }
 }
 
+/// Reports the likely causes of repeated disruptions.
+///
+/// - `steadiness` warns: Unplanned elections or outages of peers repeat. The message names the likely cause.
+/// - `steadiness` warns: These disruptions have a further likely cause.
 async fn check_steadiness(client: &Client) -> Vec<Finding> {
     const CHECK: &str = "steadiness";
     let steadiness = match client.steadiness().await {
@@ -146,6 +154,14 @@ async fn check_steadiness(client: &Client) -> Vec<Finding> {
     }
 }
 
+/// Checks that a peer takes part in the control plane.
+///
+/// - `peers` fails: A peer is down, or out of reach.
+/// - `peers` fails: A peer answers as a member of another control plane.
+/// - `peers` fails: A peer runs, but is cut off from the others.
+/// - `peers` warns: A peer is drained.
+/// - `peers` warns: A peer has not received the current encryption keys.
+/// - `disks` fails: A peer refuses writes.
 fn check_member(peer: &Peer, runs: bool, readiness: Readiness, has_leader: bool) -> Vec<Finding> {
     const CHECK: &str = "peers";
     let Peer { name, peer: address, .. } = peer;
@@ -194,6 +210,10 @@ async fn check_apis(at: &Where, all: &[Peer]) -> Vec<(Vec<Finding>, Readiness)> 
 }
 
 /// Connects to a peer as a client would, but without the token.
+///
+/// - `peers` fails: A peer's setting `api_url` is not a URL.
+/// - `peers` fails: A peer is not ready to serve requests.
+/// - `certificates` fails: The command line does not trust the certificate of a peer's API.
 async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, Readiness) {
     let place = at.resolve().map(|place| Context { api: peer.api.clone(), token: None, ..place });
     let Ok(client) = place.and_then(connection::connect_without_retries) else {
@@ -234,6 +254,8 @@ fn is_about_leader(problem: &rscaler_types::Problem) -> bool {
 }
 
 /// Warns that the peer's API can't be reached, unless the peer is not alive anyway.
+///
+/// - `peers` warns: A peer is alive, but the machine on which you run the doctor can't reach its API.
 fn out_of_reach(peer: &Peer, why: &str) -> Option<Finding> {
     if !peer.alive {
         return None;
@@ -242,6 +264,9 @@ fn out_of_reach(peer: &Peer, why: &str) -> Option<Finding> {
     Some(Finding::warning("peers", format!("its API can't be reached from here: {why}"), advice))
 }
 
+/// Checks the certificate that a peer's API presents.
+///
+/// - `certificates` warns: The certificate of a peer's API is self-signed, and not signed by the control plane's authority.
 fn check_certificate(certificate: &Certificate) -> Finding {
     match certificate.issuer() {
         Ok(Issuer::Authority) => Finding::ok("certificates", "signed by the control plane's authority"),
@@ -265,6 +290,10 @@ async fn served_certificate(api: &str) -> Option<Certificate> {
     Some(Certificate { certificate_pem, key_pem: String::new() })
 }
 
+/// Compares a peer's clock with those of the control plane and of this machine.
+///
+/// - `clocks` fails: A peer's clock differs by more than 5 seconds from the time on which most peers agree.
+/// - `clocks` warns: A peer's clock differs by more than 2 seconds from that of the machine on which you run the doctor.
 fn check_clock(peer: &Peer, answer: Option<&Answer>) -> Finding {
     const CHECK: &str = "clocks";
     if let Some(ahead) = peer.clock_ahead_ms {
@@ -294,6 +323,10 @@ fn describe_clock_offset(ahead: SignedDuration, other_clock: &str) -> String {
 
 /// Checks the versions of the peers. `builds` has the names of the live peers by version. If `is_complete` is false, some versions lack
 /// their commit.
+///
+/// - `versions` warns: Some peers run an older release, so the features of the newer one are refused.
+/// - `versions` warns: The peers were not all built from the same commit.
+/// - `versions` warns: The command line was built from another commit than the peers.
 fn check_versions(all: &[Peer], builds: &BTreeMap<&str, Vec<&str>>, is_complete: bool) -> Vec<Finding> {
     const CHECK: &str = "versions";
     let upgrade = "install the same package everywhere, one peer after the other";
