@@ -8,10 +8,14 @@ use std::sync::Arc;
 
 use super::Error;
 
-/// The deepest nesting that is accepted. The fields of every kind need at most a quarter of it.
+/// Limit (Documents): The depth to which lists and maps may be nested in a document.
+///
+/// The fields of every kind need at most a quarter of it.
 pub(super) const DEPTH_MAX: usize = 32;
 /// A text may have at most this many values, because each takes some hundred bytes of memory even if it is short. A value counts again for
 /// each alias of it.
+///
+/// Limit (Documents): The number of values in the documents of one `apply`, with aliases expanded.
 pub(super) const VALUES_MAX: usize = 1_000_000;
 /// All aliases together may expand to at most this many bytes.
 const ALIASED_BYTES_MAX: usize = 64 << 20;

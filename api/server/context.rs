@@ -111,7 +111,9 @@ const HASHING_MAX: usize = 2;
 /// Maximum number of bodies with many documents that are parsed at the same time. Each may take a core and about 100 MB
 /// for a second.
 const PARSING_MAX: usize = 2;
-/// Maximum number of queries for samples at the same time. Each may take a core and about 100 MB.
+/// Limit (Queries): The number of queries that a peer evaluates at once. One user or token may use half of them. Further queries wait.
+///
+/// Each may take a core and about 100 MB.
 const QUERIES_MAX: usize = 4;
 /// How long [`Context::wait_for`] waits at most.
 const CATCH_UP_MAX: Duration = Duration::from_secs(5);

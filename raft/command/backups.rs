@@ -67,7 +67,10 @@ pub struct BackupRetention {
 }
 
 impl BackupRetention {
-    /// `expiries` and `unverified` may each have at most this many entries. This is twice the largest `keep` that a plan may have.
+    /// Limit (Backup plans): The number of backups whose expiry time one plan remembers. A backup whose time is forgotten expires late,
+    /// with the next backup.
+    ///
+    /// It applies to `expiries` and to `unverified`, and is twice the largest `keep` that a plan may have.
     pub const ENTRIES_MAX: usize = 2000;
 }
 

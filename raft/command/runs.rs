@@ -71,7 +71,9 @@ pub struct Delivery {
 }
 
 impl Delivery {
-    /// One request may have at most this many ids.
+    /// Limit (Webhooks): The number of firing alerts in one request from Alertmanager.
+    ///
+    /// Each alert has one id.
     pub const IDS_MAX: usize = 500;
 }
 

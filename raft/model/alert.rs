@@ -56,9 +56,9 @@ pub enum Signal {
 }
 
 impl Alert {
-    /// The labels and annotations of an alert may have at most this many bytes in total.
+    /// Limit (Triggers): The size of the labels and annotations of one alert. If an alert is larger, the expression fails.
     pub const BYTES_MAX: usize = 16 << 10;
-    /// A trigger with an expression may have at most this many alerts.
+    /// Limit (Triggers): The number of alerts of one trigger. An expression with more results fails.
     pub const PER_TRIGGER_MAX: usize = 20_000;
 
     /// Creates an alert without annotations, host or cluster.

@@ -38,7 +38,7 @@ pub struct Event {
 }
 
 impl Event {
-    /// How many events are kept besides the audit trail.
+    /// Limit (History and configuration): The number of events that are kept outside the audit trail.
     pub const KEPT_MAX: usize = 20_000;
 
     /// Whether it records what a person or a program did, or tried to do, or how an object was updated from its pack.

@@ -42,38 +42,56 @@ use rscaler_model::{Action, DAY, File, KIB, MIB, Spec};
 pub const ROW_BYTES_MAX: usize = rscaler_codec::BYTES_MAX;
 /// The largest encoded command: the largest file with its name, labels and description. It must fit into a frame between
 /// peers and a record of the log.
+///
+/// Limit (Documents): The total size of the objects that one `apply` stores.
+///
+/// Limit (Releases): The size of the files that one release records for a rollback, or keeps with `pin_files`.
 pub const COMMAND_BYTES_MAX: usize = File::BYTES_MAX + MIB;
 
-/// Budget of all configuration objects, including the old versions of files; see `state/objects/config_size.rs`.
+/// Limit (History and configuration): The size of the whole configuration, including the files of projects. Near the limit, old
+/// versions of projects and files are deleted, and then changes that need more space are refused.
+///
+/// See `state/objects/config_size.rs`.
 pub const CONFIG_BYTES: u64 = if cfg!(test) { 32 << 20 } else { 256 << 20 };
-/// Budget of runs, their tasks and their actions.
+/// Limit (History and configuration): The size of all runs with their tasks and actions. At the limit, the oldest finished runs of the
+/// user, token or trigger that takes the most space are deleted.
 pub const RUNS_BYTES: u64 = 192 << 20;
 /// The part of [`RUNS_BYTES`] that the actions of unfinished runs may take; the rest is for tasks and finished runs.
 /// `state/runs/shares.rs` divides it among users and triggers.
 pub const OPEN_PLANS_BYTES: u64 = 88 << 20;
 /// Budget of fired triggers whose run can't start yet.
 pub const DUE_RUNS_BYTES: u64 = 8 << 20;
-/// Budget of the labels and annotations of the alerts that expressions find.
+/// Limit (Triggers): The size of the labels and annotations of all triggers' alerts. An expression that would exceed it fails.
 pub const ALERTS_BYTES: u64 = 64 << 20;
-/// Budget of incidents.
+/// Limit (History and configuration): The size of all incidents. At the limit, the oldest incidents that have ended are deleted.
 pub const INCIDENTS_BYTES: u64 = 48 << 20;
-/// Budget of the files that releases pin.
+/// Limit (Releases): The size of the files that all releases together keep with `pin_files`.
 pub const PINS_BYTES: u64 = 64 << 20;
-/// Budget of the files and projects that releases record for rollbacks.
+/// Limit (Releases): The size of the files and projects that all releases record for rollbacks, apart from `pin_files`. At the limit,
+/// the oldest records of releases that are no longer wanted are deleted.
 pub const RECORDS_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 64 << 20 };
-/// Budget of the history of releases, and again of the files and projects that its entries pin.
+/// Limit (Releases): The size of the history of all releases. At the limit, the oldest entries are deleted.
+///
+/// The files and projects that the entries pin have a separate budget of the same size.
 pub const RELEASE_HISTORY_BYTES: u64 = 64 << 20;
-/// Budget of removed objects and their related data. The files of projects count towards [`CONFIG_BYTES`] instead.
+/// Limit (History and configuration): The size of the deleted objects and their data that are kept for `undo`. At the limit, the oldest
+/// are dropped.
+///
+/// The files of projects count towards [`CONFIG_BYTES`] instead.
 pub const DEPENDENT_ROWS_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 64 << 20 };
 /// Budget of the facts of machines whose hosts were deleted or got other addresses.
 pub const DEPARTURES_BYTES: u64 = 64 << 20;
-/// Budget of the output of tasks.
+/// Limit (History and configuration): The size of the output of all tasks. At the limit, the oldest output of whoever takes the most
+/// space is deleted.
 pub const OUTPUT_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 128 << 20 };
-/// Budget of the files that tasks leave behind.
+/// Limit (History and configuration): The size of the files that all tasks have left behind. At the limit, the oldest files of whoever
+/// takes the most space are deleted.
 pub const TASK_FILES_BYTES: u64 = if cfg!(test) { 24 << 20 } else { 64 << 20 };
-/// Budget of the audit trail.
+/// Limit (History and configuration): The size of the audit trail. At the limit, the oldest events of whoever takes the most space are
+/// deleted, even before `keep_audit` has passed.
 pub const AUDIT_BYTES: u64 = if cfg!(test) { 2 << 20 } else { 96 << 20 };
-/// Budget of all other events.
+/// Limit (History and configuration): The size of the events outside the audit trail. At the limit, the oldest events of whoever takes
+/// the most space are deleted.
 pub const EVENTS_BYTES: u64 = 16 << 20;
 /// Budget of the descriptions of former nodes, without their samples.
 pub const FORMER_NODES_BYTES: u64 = if cfg!(test) { 128 << 10 } else { 16 << 20 };
@@ -111,7 +129,7 @@ const _: () = assert!(COMMAND_BYTES_MAX < rscaler_codec::BYTES_MAX);
 
 /// How long the rows of a deleted object are kept, for an undo or for the return of its machine.
 pub(crate) const KEPT_FOR: Duration = if cfg!(test) { Duration::from_secs(600) } else { DAY };
-/// The path to a host may have at most this many jump hosts.
+/// Limit (Peers and hosts): The number of jump hosts in the chain that leads to a host.
 pub(crate) const JUMPS_MAX: usize = 8;
 
 /// A number of bytes as text: `16 MiB`, `1000 bytes`.

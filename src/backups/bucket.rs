@@ -28,13 +28,14 @@ const SIGNED_FOR: Duration = Duration::from_secs(900);
 /// For how long keys are cached. This is safe, because the keys of an instance's role are valid for at least five minutes.
 const KEYS_KEPT_FOR: Duration = Duration::from_secs(120);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The timeout for uploading one part, and for a service that sends nothing.
+/// Limit (Backup plans): The time that a bucket may take to answer, or to receive one part of a backup.
 const READ_TIMEOUT: Duration = Duration::from_secs(300);
 const TRIES: u32 = 4;
 const HEADERS_MAX: usize = 1_000;
 /// An answer of the service may have at most this many bytes, unless it is a backup.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
-/// A listing reads at most this many pages. Each page has up to 1,000 names.
+/// Limit (Backup plans): The number of pages that are read when a bucket's backups are listed. A page has up to 1,000 objects. A longer
+/// listing fails.
 const PAGES_MAX: usize = 100;
 
 const NOT_S3: &str = "the answer does not come from S3: check `endpoint_url`, which must not name the bucket";

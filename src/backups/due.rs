@@ -6,12 +6,16 @@ use rscaler_model::{BackupPlan, Timestamp};
 use rscaler_state::BackupProgress;
 use rscaler_types::cron::Calendar;
 
-/// A backup that has failed is tried again after this time, or at the plan's next time if that comes first. The time doubles with
-/// each failure, because a try may leave a whole backup that nobody can delete.
+/// Limit (Backup plans): The pause before a failed backup is tried again. It doubles with each further failure, and ends early at the
+/// plan's next scheduled backup.
+///
+/// The pause grows because a try may leave a whole backup that nobody can delete.
 const RETRY_AFTER: Duration = Duration::from_secs(300);
+/// Limit (Backup plans): The number of times that the pause after a failed backup doubles.
+const DOUBLINGS_MAX: u32 = 7;
 
 pub(crate) fn is_due(plan: &BackupPlan, progress: &BackupProgress, now: Timestamp) -> bool {
-    let pause = RETRY_AFTER * 2u32.pow(progress.further_failures.min(7));
+    let pause = RETRY_AFTER * 2u32.pow(progress.further_failures.min(DOUBLINGS_MAX));
     match (&progress.failure, &progress.last) {
         _ if progress.is_untried => true,
         (Some((failed, _)), _) => now.since(*failed) >= pause || has_time_since(plan, *failed, now),

@@ -38,7 +38,7 @@ use self::names::Names;
 use self::store::{Destination, Keep};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// How long one backup may take.
+/// Limit (Backup plans): The time that one backup may take. After that, it fails.
 const TIMEOUT: Duration = Duration::from_secs(12 * 3600);
 
 /// The bytes of a backup.

@@ -9,7 +9,10 @@ use crate::Reading;
 use crate::exclusions::Exclusions;
 use crate::processes::Process;
 
-/// A reading has at most this many samples, plus one for the success of each group.
+/// Limit (Counters): The number of series in one reading of a `linux` counter. Further series are left out, and the check warns of
+/// that.
+///
+/// The samples for the success of each group are not counted.
 pub(crate) const SAMPLES_MAX: usize = 90_000;
 const USUAL_SAMPLES: usize = 224;
 /// A sample with no more labels than this needs only one allocation.

@@ -11,13 +11,15 @@ use crate::families::Families;
 use crate::series::{self, Dialect, Expected, LabelPairs};
 use crate::{Error, excerpt, number};
 
-/// An answer may have at most this many bytes, both before and after decompression.
+/// Limit (Counters): The size of an exporter's response, both before and after decompression.
+///
+/// Limit (Inventories): The size of an inventory that is read from a URL.
 pub const BODY_BYTES_MAX: usize = 32 << 20;
 
-/// A series may have at most this many labels, including the name of the metric.
+/// Limit (Counters): The number of labels of an exporter's series, including the name of the metric.
 pub const LABELS_MAX: usize = 64;
 
-/// The names and values of a series' labels may have at most this many bytes in total.
+/// Limit (Counters): The total size of the names and values of the labels of an exporter's series.
 pub const LABEL_BYTES_MAX: usize = 4096;
 
 /// How an exporter writes its samples.

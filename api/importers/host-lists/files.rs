@@ -7,7 +7,7 @@ use rscaler_documents::decode;
 
 use super::notes::Notes;
 
-/// All files of an import may have at most this many bytes in total. A file that is included twice counts twice.
+/// Limit (Inventories): The total size of the files of one import. A file that is included twice counts twice.
 const BYTES_MAX: usize = 32 << 20;
 /// An import reads at most this many files and directories.
 const FILES_MAX: usize = 100_000;

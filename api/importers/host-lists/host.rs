@@ -9,7 +9,7 @@ use super::error::Error;
 use super::notes::Notes;
 use super::secrets::{Secret, is_secret_name, is_secret_value};
 
-/// One import may have at most this many hosts.
+/// Limit (Inventories): The number of hosts in one inventory or import, including those that the field `group` filters out.
 pub(super) const HOSTS_MAX: usize = 15_000;
 /// The control plane accepts a chain of at most this many jump hosts.
 pub(super) const JUMPS_MAX: usize = 8;
@@ -17,9 +17,14 @@ pub(super) const JUMPS_MAX: usize = 8;
 pub(super) const TOO_MANY_JUMPS: &str = "its jump hosts form a loop, or there are more than 8 in a row";
 /// The prefix of the labels that name the groups of a host.
 pub const GROUP_LABEL: &str = "group.";
-/// The control plane accepts at most this many labels on a host.
+/// Limit (Inventories): The number of labels of an imported host. A host of a followed inventory may have one less. Further labels are
+/// left out.
+///
+/// The control plane accepts no more.
 pub const LABELS_MAX: usize = 64;
+/// Limit (Inventories): The length of a label's name. A label with a longer name is left out.
 const LABEL_KEY_BYTES_MAX: usize = 63;
+/// Limit (Inventories): The length of a label's value. A label with a longer value is left out.
 pub(super) const LABEL_VALUE_BYTES_MAX: usize = 255;
 const SSH_PORT: u16 = 22;
 

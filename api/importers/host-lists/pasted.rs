@@ -9,7 +9,9 @@ use crate::host::{Host, Login};
 use crate::notes::{Notes, SubjectKind};
 use crate::{ansible, list, proxy, ssh_config, table};
 
+/// Limit (Inventories): The number of hosts in a list that you paste on the web page.
 const HOSTS_MAX: usize = 500;
+/// Limit (Inventories): The size of a list that you paste on the web page.
 const TEXT_BYTES_MAX: usize = 200_000;
 const HOSTNAME_BYTES_MAX: usize = 253;
 /// The prefixes by which a pasted key is recognized and refused. Its Base64 lines would otherwise be taken for host names.

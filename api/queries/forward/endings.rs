@@ -10,7 +10,8 @@ use rscaler_state::State;
 
 use crate::{Batch, POLL_INTERVAL};
 
-/// Remembered readings may use at most this much memory. Further readings are not remembered, so their series end without a stale marker.
+/// Limit (Remote stores): The memory for the labels by which a peer notices that a forwarded series has ended. Further series end
+/// without a stale marker.
 const BYTES_MAX: usize = 64 << 20;
 /// The estimated size of an entry without its labels.
 const ENTRY_BYTES: usize = 256;

@@ -11,7 +11,8 @@ use tokio::sync::Notify;
 
 use crate::batch::{Batch, Lane};
 
-/// A queue holds at most this many compressed bytes. If it would hold more, the oldest requests are dropped.
+/// Limit (Remote stores): The size of the compressed samples that a peer queues for one remote store. At the limit, the oldest samples
+/// are dropped.
 pub(crate) const BYTES_MAX: usize = if cfg!(test) { 256 << 10 } else { 256 << 20 };
 /// A request is complete with this many bytes before compression, which are about 7,000 samples.
 const REQUEST_BYTES: usize = 1 << 20;

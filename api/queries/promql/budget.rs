@@ -9,6 +9,10 @@ use crate::{Error, Result};
 
 /// The clock is checked each time this many values have been computed. Computing them takes well under a millisecond.
 const WORK_PER_CHECK: usize = 1 << 15;
+/// Limit (Queries): The number of series that one selector may match.
+const SERIES_MAX: usize = 200_000;
+/// Limit (Queries): The number of samples that one query may read.
+const SAMPLES_MAX: u64 = 2_000_000_000;
 
 /// Settings and limits of an evaluation.
 #[derive(Clone, Debug)]
@@ -38,8 +42,8 @@ impl Default for Options {
             lookback_ms: 300_000,
             subquery_step_ms: 60_000,
             ranges_after_ms: None,
-            series_max: 200_000,
-            samples_max: 2_000_000_000,
+            series_max: SERIES_MAX,
+            samples_max: SAMPLES_MAX,
             memory_max: 512 << 20,
             deadline: None,
             cancelled: None,

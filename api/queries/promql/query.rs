@@ -12,7 +12,7 @@ use crate::parse::prepare;
 use crate::text::DURATION_MS_MAX;
 use crate::{Options, Result, Samples, Storage, Verdict, bad};
 
-/// A range query may have at most this many steps after its first, as in Prometheus.
+/// Limit (Queries): The number of steps of a range query after its first, as in Prometheus.
 pub(crate) const STEPS_MAX: i64 = 11_000;
 
 /// A parsed query. Cheap to clone.

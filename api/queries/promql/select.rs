@@ -7,7 +7,9 @@ use crate::eval::Evaluator;
 use crate::expr::{At, Range, Selector, Shift, Source, Vector};
 use crate::{Error, Result, Rollup, Samples, SeriesSet, StorageError, rollups};
 
-/// A subquery may have at most this many steps. That is enough for a year in steps of a minute.
+/// Limit (Queries): The number of steps of a subquery.
+///
+/// That is enough for a year in steps of a minute.
 const SUBQUERY_STEPS_MAX: i64 = 1_000_000;
 
 /// The memory for one sample: a time, a value, and an index that a function over time may keep.

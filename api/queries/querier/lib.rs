@@ -44,6 +44,8 @@ use self::select::Selection;
 const AT_ONCE: usize = 2048;
 /// Up to this many series are ordered by node and labels, for people. More stay in the order that is quickest to read.
 const SORTED_MAX: usize = 2000;
+/// Limit (Queries): The memory for the results of one query.
+const MEMORY_BYTES_MAX: usize = 256 << 20;
 
 /// A sample stays valid in PromQL for this long, or for two intervals of its counter if that is longer.
 const LOOKBACK_MS: i64 = 300_000;
@@ -157,7 +159,7 @@ impl Querier {
         rscaler_promql::Options {
             deadline: Some(self.deadline),
             cancelled: Some(Arc::clone(&self.cancelled)),
-            memory_max: 256 << 20,
+            memory_max: MEMORY_BYTES_MAX,
             ..rscaler_promql::Options::default()
         }
     }

@@ -8,6 +8,9 @@ pub(crate) mod streams;
 
 use std::time::Duration;
 
+/// Limit (Documents): The size of the request that one `apply` sends.
+const DOCUMENT_BYTES_MAX: usize = 16 << 20;
+
 /// The limits of the API server.
 #[derive(Clone, Debug)]
 pub struct Limits {
@@ -68,7 +71,7 @@ impl Default for Limits {
             answers_bytes_max: 512 << 20,
             answers_bytes_per_caller_max: 128 << 20,
             body_bytes_max: 1 << 20,
-            document_bytes_max: 16 << 20,
+            document_bytes_max: DOCUMENT_BYTES_MAX,
             head_timeout: Duration::from_secs(15),
             idle_timeout: Duration::from_secs(60),
             body_timeout: Duration::from_secs(30),

@@ -4,6 +4,9 @@ use super::{KindInfo, ObjectContent};
 use crate::level::BACKUPS;
 use crate::{Credential, KIB, References, Times, ValidationErrors, Value, stored};
 
+/// Limit (Backup plans): The length of the `prefix` in a bucket.
+const PREFIX_BYTES_MAX: usize = 512;
+
 /// When the peers make backups, where they put them, and how many they keep.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -44,7 +47,9 @@ pub struct BackupBucket {
 }
 
 impl BackupPlan {
-    /// A control plane can have at most this many backup plans, because a peer checks each of them every second.
+    /// Limit (Backup plans): The number of backup plans. The expiry times of as many deleted plans are also remembered.
+    ///
+    /// A peer checks each plan every second.
     pub const COUNT_MAX: usize = 16;
 
     /// The bucket, if the backups go to one.
@@ -124,7 +129,7 @@ impl BackupBucket {
         // Refuse folders that are empty or named `.` or `..`, because a URL can't represent them.
         let has_folders = self.prefix.rsplit('/').skip(1).all(|folder| !matches!(folder, "" | "." | ".."));
         errors.require(
-            self.prefix.len() <= 512 && has_only(&self.prefix, "./-_=") && has_folders,
+            self.prefix.len() <= PREFIX_BYTES_MAX && has_only(&self.prefix, "./-_=") && has_folders,
             "/prefix",
             "such as `rscaler/`: up to 512 letters, digits and `./-_=`, without `/` at its beginning",
         );

@@ -8,6 +8,9 @@ use crate::scaling::service::check_expression;
 use crate::target_groups::{self, TargetGroup};
 use crate::{Credential, KIB, Name, References, Service, Step, ValidationErrors, stored};
 
+/// Limit (Documents): The size of one cluster's document. Keep a long `script` or `ca` of its inventory in a stored file.
+const CLUSTER_BYTES_MAX: usize = 32 * KIB;
+
 /// A named group of nodes that do the same work.
 #[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -82,7 +85,7 @@ impl FollowedTag {
 
 impl ObjectContent for Cluster {
     fn info() -> KindInfo {
-        KindInfo { names: &["cluster", "clusters"], level: FIRST, bytes_max: 32 * KIB, refers: true }
+        KindInfo { names: &["cluster", "clusters"], level: FIRST, bytes_max: CLUSTER_BYTES_MAX, refers: true }
     }
 
     fn credentials(&self) -> Vec<(&'static str, Option<&Credential>)> {

@@ -16,7 +16,9 @@ pub struct File {
 }
 
 impl File {
-    /// A file may have at most this many bytes, because it must fit into one log entry.
+    /// Limit (Documents): The size of one stored file.
+    ///
+    /// A file must fit into one log entry.
     pub const BYTES_MAX: usize = 8 << 20;
     /// How many versions of a file are kept, including the present one.
     pub const VERSIONS_MAX: usize = 10;

@@ -13,8 +13,11 @@ use crate::{
     ValidationErrors, When, stored, target_template,
 };
 
-/// A list may have at most this many patterns, and a webhook may read at most this many fields of a request.
+/// Limit (Jobs): The size of one job, including its inline scripts.
+const JOB_BYTES_MAX: usize = 128 * KIB;
+/// Limit (Jobs): The number of entries in a job's `refs`, and in each list of its `webhook`.
 const PARTS_MAX: usize = 32;
+/// Limit (Jobs): The length of one entry in a job's `refs`, or in a list of its `webhook`.
 const PART_BYTES_MAX: usize = 255;
 
 /// A named sequence of steps with parameters.
@@ -81,7 +84,7 @@ pub fn matches_any(patterns: &[String], text: &str) -> bool {
 }
 
 impl Job {
-    /// A job may have at most this many unfinished runs, unless its runs may overlap.
+    /// Limit (Runs): The number of unfinished runs of one job with `overlap: queue`.
     pub const WAITING_MAX: usize = 100;
 
     /// Returns the value of each parameter: the one in `with`, or else its default.
@@ -169,7 +172,7 @@ impl JobCall {
 
 impl ObjectContent for Job {
     fn info() -> KindInfo {
-        KindInfo { names: &["job", "jobs"], level: JOBS, bytes_max: 128 * KIB, refers: true }
+        KindInfo { names: &["job", "jobs"], level: JOBS, bytes_max: JOB_BYTES_MAX, refers: true }
     }
 
     fn credentials(&self) -> Vec<(&'static str, Option<&Credential>)> {

@@ -11,7 +11,9 @@ use super::{Kind, KindInfo, ObjectContent};
 use crate::level::SCALING;
 use crate::{KIB, Machine, MachineFacts, Name, References, ValidationErrors, Value, stored};
 
-/// A profile may have at most this many environment variables, zones and types.
+/// Limit (Machine scripts): The size of one machine profile. A script in a stored file is not counted.
+const PROFILE_BYTES_MAX: usize = 256 * KIB;
+/// Limit (Machine scripts): The number of a machine profile's environment variables, of its zones, and of its types.
 const PARTS_MAX: usize = 64;
 
 /// Where the machines of nodes come from, and where the scripts run that manage them.
@@ -96,7 +98,7 @@ impl MachineProfile {
 impl ObjectContent for MachineProfile {
     fn info() -> KindInfo {
         let names = &["machine-profile", "machine-profiles"];
-        KindInfo { names, level: SCALING, bytes_max: 256 * KIB, refers: true }
+        KindInfo { names, level: SCALING, bytes_max: PROFILE_BYTES_MAX, refers: true }
     }
 
     fn refer(&self, references: &mut References) {

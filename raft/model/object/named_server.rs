@@ -7,6 +7,7 @@ use super::Kind;
 use crate::level::SERVER_OPTIONS;
 use crate::{Name, References, ValidationErrors, Value, stored};
 
+/// Limit (Services and JVMs): The number of named servers in a cluster's `services`.
 const ENTRIES_MAX: usize = 256;
 const SERVER_BYTES_MAX: usize = 200;
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);

@@ -27,7 +27,9 @@ pub struct RemoteStore {
 }
 
 impl RemoteStore {
-    /// A control plane can have at most this many remote stores, because each needs a queue in the memory of every peer.
+    /// Limit (Remote stores): The number of remote stores.
+    ///
+    /// Each needs a queue in the memory of every peer.
     pub const COUNT_MAX: usize = 4;
 }
 

@@ -77,7 +77,9 @@ pub struct StoredRule<'a> {
 }
 
 impl<'a> StoredRule<'a> {
-    /// An evaluation may take at most this long, because other rules wait until it ends.
+    /// Limit (Triggers): The time that the expression of a trigger or a recording rule may take. After that, it fails.
+    ///
+    /// Other rules wait until an evaluation ends.
     const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
     /// Returns the rule of an object, or `None` if the object is neither a recording rule nor an enabled trigger with an expression.

@@ -8,6 +8,9 @@ use super::{JobCall, Kind, KindInfo, ObjectContent};
 use crate::level::{FIRST, JOBS};
 use crate::{DAY, KIB, Name, References, Step, ValidationErrors, old_forms, stored};
 
+/// Limit (Backup plans): The interval in `every`, which also applies to schedules.
+const INTERVAL_MAX: Duration = Duration::from_secs(366 * DAY.as_secs());
+
 /// Steps, and the times at which they are run.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -81,7 +84,9 @@ impl Times {
     /// Checks the limits, and adds the errors.
     pub fn check(&self, errors: &mut ValidationErrors) {
         match self {
-            Times::Every(interval) => errors.duration("/every", *interval, Duration::from_secs(1), DAY * 366),
+            Times::Every(interval) => {
+                errors.duration("/every", *interval, Duration::from_secs(1), INTERVAL_MAX)
+            }
             Times::Cron { cron, .. } => errors.require(cron.len() <= 256, "/cron", "at most 256 bytes"),
         }
     }

@@ -7,14 +7,21 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Credential, Kind, ValidationErrors, stored};
 
-/// An action or a job may have at most this many parameters.
+/// Limit (Jobs): The number of parameters of one job or action.
 pub const PARAMETERS_MAX: usize = 32;
+/// Limit (Jobs): The number of `choices` of one parameter.
 const CHOICES_MAX: usize = 100;
+/// Limit (Jobs): The length of one of a parameter's `choices`.
+const CHOICE_BYTES_MAX: usize = 255;
+/// Limit (Jobs): The length of a parameter's `pattern`.
 const PATTERN_BYTES_MAX: usize = 256;
 /// A compiled pattern may have at most this many bytes. This limits the time that it takes to compile and to match it.
 const COMPILED_BYTES_MAX: usize = 32 << 10;
+/// Limit (Jobs): The size of a parameter's value.
 const VALUE_BYTES_MAX: usize = 4 << 10;
-/// All arguments of a step may have at most this many bytes in total, because each run stores them.
+/// Limit (Jobs): The total size of the parameter values of one step.
+///
+/// Each run stores them.
 const ARGUMENTS_BYTES_MAX: usize = 16 << 10;
 
 /// A value that an action asks for.
@@ -92,7 +99,8 @@ impl Parameter {
             errors.require(is_free(name), &at("name"), detail);
             errors.require(names.insert(name), &at("name"), "another parameter has this name");
             errors.require(description.len() <= 1024, &at("description"), "at most 1024 bytes");
-            let fits = choices.len() <= CHOICES_MAX && choices.iter().all(|choice| choice.len() <= 255);
+            let fits =
+                choices.len() <= CHOICES_MAX && choices.iter().all(|choice| choice.len() <= CHOICE_BYTES_MAX);
             errors.require(fits, &at("choices"), "at most 100 choices of 255 bytes");
             let detail = "every viewer could read it: a secret parameter has no default and no choices";
             errors.require(!secret || default.is_none(), &at("default"), detail);

@@ -33,7 +33,7 @@ pub struct Rollout {
 }
 
 impl Rollout {
-    /// One run may work on at most this many hosts.
+    /// Limit (Runs): The number of hosts in one run that goes batch by batch.
     pub const HOSTS_MAX: usize = 20_000;
 
     /// Creates a rollout whose first batch has not begun.

@@ -12,9 +12,14 @@ use crate::{
     Role, StepRuns, ValidationErrors, level, stored,
 };
 
-/// A run may have at most this many steps.
+/// Limit (Jobs): The number of steps in one job, trigger or schedule.
 pub const STEPS_MAX: usize = 64;
+/// Limit (Triggers): The `timeout` of a step that collects evidence.
 const EVIDENCE_TIMEOUT_MAX: Duration = Duration::from_secs(300);
+/// Limit (Jobs): The `timeout` of a step.
+const TIMEOUT_MAX: Duration = DAY;
+/// Limit (Jobs): The time that a step may wait for approval, in `approve_within`.
+const APPROVAL_WAIT_MAX: Duration = Duration::from_secs(30 * DAY.as_secs());
 
 /// An action and where it runs.
 #[stored(fields = 4)]
@@ -265,11 +270,16 @@ impl Step {
                 "no step comes before this one",
             );
             if let Some(approval) = options.approval {
-                errors.duration(&at("approve_within"), approval.within, Duration::from_secs(1), DAY * 30);
+                errors.duration(
+                    &at("approve_within"),
+                    approval.within,
+                    Duration::from_secs(1),
+                    APPROVAL_WAIT_MAX,
+                );
                 errors.require(approval.role != Role::Viewer, &at("approve_role"), "`operator` or `admin`");
             }
             if let Some(timeout) = options.timeout {
-                errors.duration(&at("timeout"), timeout, Duration::from_secs(1), DAY);
+                errors.duration(&at("timeout"), timeout, Duration::from_secs(1), TIMEOUT_MAX);
             }
             if let Some(retry) = &options.retry {
                 retry.check(&at("retry"), errors);
@@ -309,7 +319,9 @@ pub enum Target {
 }
 
 impl Target {
-    /// The most nodes in [`Target::These`].
+    /// Limit (Runs): The number of hosts that you list by name when you start a run.
+    ///
+    /// These are the nodes in [`Target::These`].
     pub const NODES_MAX: usize = 1000;
 
     /// Whether it may stand for several nodes.

@@ -68,7 +68,7 @@ impl Task {
     pub const LOSSES_MAX: u32 = 10;
     /// A task keeps at most this many finished attempts.
     pub const HISTORY_MAX: usize = 20;
-    /// How many bytes of a task's output are kept, over all its attempts. If there is more, the middle is cut.
+    /// Limit (Runs): The size of the output that is kept of one task, over all its attempts. If there is more, the middle is cut out.
     pub const OUTPUT_BYTES_MAX: u64 = 4 << 20;
     /// The text in which an executor records a task's progress may have at most this many bytes.
     pub const STAGE_BYTES_MAX: usize = 4 << 10;
@@ -235,13 +235,13 @@ pub struct TaskFile {
 }
 
 impl TaskFile {
-    /// The maximum size of one file, in bytes.
+    /// Limit (Runs): The size of one file that a Fabric script or a playbook leaves behind. A larger file is not kept.
     pub const BYTES_MAX: usize = 8 << 20;
     /// The longest name, in bytes.
     pub const NAME_BYTES_MAX: usize = 255;
-    /// One task may leave at most this many files.
+    /// Limit (Runs): The number of files that one task leaves behind. Further files are not kept.
     pub const PER_TASK_MAX: usize = 64;
-    /// How many bytes the files of one task may have together.
+    /// Limit (Runs): The total size of the files that one task leaves behind. Further files are not kept.
     pub const BYTES_PER_TASK_MAX: u64 = 16 << 20;
 }
 

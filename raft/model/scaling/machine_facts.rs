@@ -36,6 +36,8 @@ impl MachineFacts {
     /// The longest connection draining time of an AWS load balancer, plus a margin until AWS reports that draining has ended.
     pub const DRAIN_MAX: Duration = Duration::from_secs(3600 + 120);
     /// A machine may have at most this many registrations, and a report at most this many subnets.
+    ///
+    /// Limit (Machine scripts): The number of hosts in a `pool`.
     pub const LIST_MAX: usize = 256;
 }
 

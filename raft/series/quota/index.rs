@@ -14,7 +14,8 @@ use crate::encoding::columns::Samples;
 use crate::record::Series;
 use crate::store::LABELLED_TAIL_SAMPLES;
 
-/// All series together may reserve at most this many bytes of memory for the index of their blocks.
+/// Limit (Series): The memory that all series may reserve for the index of their stored samples. It grows in proportion if you raise
+/// `series_max`.
 pub const INDEX_MAX: u64 = 3 << 30;
 
 /// The memory that one block takes in its series and in the storage's catalog, in bytes.

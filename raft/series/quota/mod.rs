@@ -15,15 +15,21 @@ use super::dictionary::Dictionary;
 use super::{Retention, SEAL_SAMPLES, SeriesId, SeriesStore};
 use index::INDEX_MAX;
 
-/// By default, the store may have at most this many series at a time. A setting can change this.
+/// Limit (Series): The number of all series, unless you set `series_max`. At any limit of series, new series are refused, but existing
+/// ones still get samples.
 pub const SERIES_MAX: usize = 3 << 19;
-/// The names and heads of all series may take at most this many bytes of memory. `memory_bytes` estimates the use instead of measuring it,
-/// so that the result is the same on all peers.
+/// Limit (Series): The memory for the names and newest samples of all series. It grows in proportion if you raise `series_max`.
+///
+/// `memory_bytes` estimates the use instead of measuring it, so that the result is the same on all peers.
 pub const MEMORY_MAX: u64 = 2 << 30;
-/// By default, one counter or client may have at most this many live series on one node. A setting can change this.
+/// Limit (Series): The number of live series that one counter, or one user or token that pushes samples, has on one host, unless you
+/// set `series_per_node`.
 pub const SERIES_PER_NODE: usize = 100_000;
 /// When a quota is nearly full, series without a sample for this long are removed.
 pub const SILENT_MS: i64 = 24 * 3_600_000;
+/// Limit (Series): The number of live series on one host, once live series fill three quarters of `series_max` or of a memory limit.
+/// Until then, a host may have four times `series_per_node`.
+const CROWDED_NODE_SERIES_MAX: usize = 1 << 14;
 
 /// Which rules the store follows. All peers must change them at the same entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -71,7 +77,13 @@ pub struct Quotas {
 
 impl Default for Quotas {
     fn default() -> Self {
-        Quotas { all: 1 << 20, node: 1 << 14, counter: 1 << 18, pushed: 1 << 19, client: 1 << 17 }
+        Quotas {
+            all: 1 << 20,
+            node: CROWDED_NODE_SERIES_MAX,
+            counter: 1 << 18,
+            pushed: 1 << 19,
+            client: 1 << 17,
+        }
     }
 }
 

@@ -33,9 +33,9 @@ use rscaler_model::{
     Timestamp,
 };
 
-/// How many finished runs are kept.
+/// Limit (History and configuration): The number of finished runs that are kept.
 const FINISHED_RUNS_MAX: usize = 10_000;
-/// How many tasks of finished runs are kept. The last run is kept even if it has more.
+/// Limit (History and configuration): The number of tasks of finished runs that are kept. The last run is kept even if it has more.
 const FINISHED_TASKS_MAX: usize = if cfg!(test) { 10_000 } else { 100_000 };
 /// One log entry deletes at most this many tasks and chunks of output. The next entry continues.
 const FORGOTTEN_MAX: usize = if cfg!(test) { 500 } else { 6_000 };

@@ -24,7 +24,7 @@ use rscaler_model::{
     Alert, DAY, EntryKind, Fact, Incident, IncidentEnd, IncidentEntry, Name, Paging, Silence, Timestamp,
 };
 
-/// How many days an incident is kept after its end.
+/// Limit (History and configuration): The number of days that an incident is kept after its end.
 const KEPT_DAYS: u32 = 90;
 /// One tick deletes at most this many incidents.
 const EXPIRED_MAX: usize = if cfg!(test) { 8 } else { 1_000 };

@@ -18,7 +18,8 @@ use rscaler_model::{
     SshProfile, Token, TokenHash, Trigger,
 };
 
-/// One command may contain at most this many changes.
+/// Limit (Documents): The number of objects that one request may change. This includes the hosts that are deleted with a cluster's
+/// inventory, so delete some hosts of a larger cluster first.
 const CHANGES_MAX: usize = 10_000;
 
 /// The objects as they would be after the changes so far.

@@ -15,7 +15,7 @@ use crate::{Notice, State};
 use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_model::{Actor, FactType, HostPath, Name, Origin, RecordedKeys};
 
-/// At most this many keys are recorded for one host.
+/// Limit (Peers and hosts): The number of SSH host keys that are recorded for one host.
 const HOST_KEYS_MAX: usize = 8;
 /// The path to a node has at most this many hosts, including the node itself. Validation refuses longer paths and those with a loop.
 const HOPS_MAX: usize = 9;

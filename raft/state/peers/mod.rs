@@ -31,7 +31,9 @@ use rscaler_model::{
 /// How long a join token may live.
 const JOIN_TOKEN_TTL_MAX: Duration = Duration::from_secs(3600);
 const JOIN_TOKENS_MAX: usize = 100;
-/// A control plane has at most this many peers. Raft's cost grows with their number, and more voters would have no benefit.
+/// Limit (Peers and hosts): The number of peers in a control plane.
+///
+/// Raft's cost grows with their number, and more voters would have no benefit.
 const PEERS_MAX: usize = 32;
 
 impl State {

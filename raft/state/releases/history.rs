@@ -12,8 +12,10 @@ use super::Release;
 use crate::limits::RELEASE_HISTORY_BYTES;
 use crate::{Notice, State};
 
-/// How many accepted releases are kept for each job and cluster. The same limit applies separately to all others, so failed attempts never
-/// push out a good release.
+/// Limit (Releases): The number of releases that the history keeps for each job and cluster, besides the last one with other values. It
+/// also keeps as many runs that don't count as a release, such as failed ones.
+///
+/// The two are counted separately, so that failed attempts never push out a good release.
 const ENTRIES_MAX: usize = 20;
 
 /// A release in the history of a cluster.

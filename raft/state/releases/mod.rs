@@ -150,7 +150,7 @@ pub(crate) struct ReleasedStep {
     pub(crate) on_rollback: Option<OnRollback>,
 }
 
-/// The actions that a release stores may take at most this many bytes.
+/// Limit (Releases): The size of the definitions of all actions in one release.
 const STEPS_BYTES_MAX: usize = 2 * MIB;
 
 /// The unfinished runs of a job that release to a cluster. Oldest first.

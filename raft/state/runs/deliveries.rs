@@ -12,7 +12,10 @@ use rscaler_model::{Elapsed, Name, RunId, stored};
 
 /// Each job remembers at most this many request ids. Ids from the last [`PERIOD`] count too, but are kept even beyond the limit.
 const KEPT_MAX: usize = 2000;
-/// The webhook of a job may start at most this many runs within [`PERIOD`].
+/// Limit (Webhooks): The number of runs that a job's webhook starts in a minute. Further requests get the status 429, or 503 if they
+/// come from Alertmanager.
+///
+/// The runs are counted within [`PERIOD`].
 const RATE_MAX: usize = 60;
 const PERIOD: Duration = Duration::from_secs(60);
 

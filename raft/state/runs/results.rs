@@ -8,7 +8,7 @@ use rscaler_model::{
     When,
 };
 
-/// The result of a task may have at most this many bytes.
+/// Limit (Runs): The size of a task's result, which later steps get in a variable.
 pub const RESULT_BYTES_MAX: usize = 4 << 10;
 /// The name of the task file that holds everything the script has printed, as an encoded `Option<Vec<u8>>`. No script can create a file
 /// with this name.

@@ -13,9 +13,10 @@ use crate::limits::OPEN_PLANS_BYTES;
 use rscaler_command::{Rejection, RejectionKind};
 use rscaler_model::{PlanId, RunId, RunOwner};
 
-/// The maximum number of unfinished runs.
+/// Limit (Runs): The number of all unfinished runs. One user or token may have three eighths of them.
 pub(crate) const OPEN_RUNS_MAX: u64 = if cfg!(test) { 1_000 } else { 10_000 };
-/// No run and no step begins while this many tasks wait or run.
+/// Limit (Runs): The number of all tasks that wait or run. One user or token may have three eighths of them. At the limit, no further
+/// run or step begins.
 const OPEN_TASKS_MAX: u64 = 200_000;
 
 /// A resource that unfinished runs use.

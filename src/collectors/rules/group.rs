@@ -24,7 +24,7 @@ use crate::clusters::{Pace, SUBMIT_TIMEOUT, store};
 use crate::evaluation::{NotEvaluated, QueryPermits};
 use crate::versioned;
 
-/// A recording rule may have at most this many results.
+/// Limit (Triggers): The number of results of one recording rule. An expression with more results fails.
 const RECORDED_MAX: usize = 100_000;
 /// How long a rule may wait for others.
 const WAIT_MAX: Duration = Duration::from_secs(60);

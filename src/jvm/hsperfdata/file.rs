@@ -4,13 +4,17 @@
 
 use std::collections::HashMap;
 
-/// The upper limit of `-XX:PerfDataMemorySize`. The usual size is 32 KiB.
+/// Limit (Services and JVMs): The size of a JVM's `hsperfdata` file.
+///
+/// This is the upper limit of `-XX:PerfDataMemorySize`. The usual size is 32 KiB.
 pub(super) const BYTES_MAX: usize = 2 << 20;
 const MAGIC: [u8; 4] = [0xca, 0xfe, 0xc0, 0xc0];
 const MAJOR_VERSION: u8 = 2;
 const PROLOGUE_BYTES: usize = 32;
 const ENTRY_HEAD_BYTES: usize = 20;
-/// A file may have at most this many entries. A real JVM has some hundred.
+/// Limit (Services and JVMs): The number of entries in a JVM's `hsperfdata` file.
+///
+/// A real JVM has some hundreds.
 const ENTRIES_MAX: usize = 10_000;
 /// Only texts up to this length are used. Longer ones are class paths and arguments, which are not needed.
 const TEXT_BYTES_MAX: usize = 128;

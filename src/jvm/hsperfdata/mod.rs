@@ -24,7 +24,9 @@ use self::mbeans::Process;
 use super::address::SshHost;
 use super::error::{Fault, FaultKind};
 
-/// The limit for a script's output. It is enough for the largest file in Base64, and for the stacks of some thousand threads.
+/// Limit (Services and JVMs): The size of a thread dump that is taken without JMX.
+///
+/// It limits the output of each script here. It is enough for the largest file in Base64, and for the stacks of some thousand threads.
 const OUTPUT_BYTES_MAX: usize = 8 << 20;
 const LIMITS: CheckLimits =
     CheckLimits { kept_bytes: OUTPUT_BYTES_MAX, output_bytes_max: OUTPUT_BYTES_MAX as u64 };

@@ -39,6 +39,8 @@ const STATES: [&str; 5] = ["active", "activating", "deactivating", "inactive", "
 const LIST_EVERY_MS: i64 = 2 * MINUTE_MS;
 /// How many units without a problem one reading asks about.
 const ASKED_MAX: usize = 16;
+/// Limit (Services and JVMs): The number of problems of systemd units that one host reports. Further problems are left out, and the
+/// check warns of that.
 const PROBLEMS_MAX: usize = 50;
 /// At most this many failures are remembered, which is as many as one reading can show.
 const FAILURES_MAX: usize = 2 * answer::SHOWN_MAX;

@@ -35,7 +35,7 @@ use crate::sweep::every;
 const TICK: Duration = Duration::from_secs(1);
 /// All tags are read at the same times, so that an edit of a cluster costs no call to EC2.
 const TAG_PERIOD: Duration = Duration::from_secs(60);
-/// At most this many clusters are read at once.
+/// Limit (Inventories): The number of inventories that are read at once. The others wait.
 const ROUNDS_MAX: usize = 16;
 /// One log entry holds at most this many groups of changes.
 const BATCH_MAX: usize = 200;

@@ -8,9 +8,10 @@ use serde_json::{Deserializer, Map, Value};
 
 use rscaler_cloud::InstanceState;
 
+/// Limit (Machine scripts): The length of a machine's `id`.
 const ID_BYTES_MAX: usize = 200;
 const STATE_BYTES_MAX: usize = 32;
-/// At most this many lines of other text may come before the list.
+/// Limit (Machine scripts): The number of lines of other text that `list` may print before the list.
 const TEXT_LINES_MAX: usize = 100;
 
 /// The words of common providers for each state.

@@ -22,9 +22,13 @@ use rscaler_ssh::exec::{CommandEnd, Fence, Request, Sudo};
 use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{Pool, Probe, shell_word};
 
-/// A script may print at most this many bytes. That is enough for a list of 10,000 machines.
+/// Limit (Machine scripts): The size of the output of one run of a script. A script that prints more fails.
+///
+/// That is enough for a list of 10,000 machines.
+///
+/// Limit (Inventories): The size of an inventory that a script prints.
 const OUTPUT_BYTES_MAX: usize = 8 * MIB;
-/// The reason of a failure quotes at most this many characters from the end of the script's standard error.
+/// Limit (Machine scripts): The number of characters at the end of standard error that the message of a failed script quotes.
 const REASON_CHARS_MAX: usize = 300;
 
 /// What the scripts of all profiles need.

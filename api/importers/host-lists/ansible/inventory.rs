@@ -12,7 +12,7 @@ use crate::host::check_count;
 pub(super) const ALL: &str = "all";
 /// The group of the hosts that are in no other.
 pub(super) const UNGROUPED: &str = "ungrouped";
-/// How deep groups may be nested.
+/// Limit (Inventories): The depth to which Ansible groups may be nested.
 const DEPTH_MAX: usize = 32;
 /// One host may be in at most this many groups, including their parents.
 const GROUPS_MAX: usize = 256;

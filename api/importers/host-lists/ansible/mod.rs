@@ -26,7 +26,8 @@ use super::host::{GROUP_LABEL, Host, link_jumps};
 use super::notes::{Notes, SubjectKind};
 use super::pasted::{Wanted, check_hostname};
 
-/// By default, at most this many variables are considered as labels.
+/// Limit (Inventories): The number of an Ansible inventory's variable names that can become labels, unless you choose them, as with
+/// `keep_labels`. Further variables are left out.
 const LABEL_VARIABLES_MAX: usize = 256;
 
 /// Reads the hosts of inventories. `labels` names the variables that become labels. By default, these are the variables that the

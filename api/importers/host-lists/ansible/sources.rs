@@ -12,7 +12,7 @@ use crate::error::Error;
 use crate::files::{File, FileError, Reader};
 use crate::notes::Notes;
 
-/// How deep directories may be nested.
+/// Limit (Inventories): The depth to which the directories of an Ansible inventory may be nested.
 const DEPTH_MAX: usize = 16;
 /// The endings of the files in a directory that Ansible does not take for inventories.
 const IGNORED_ENDINGS: [&str; 12] =

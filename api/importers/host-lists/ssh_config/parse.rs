@@ -13,7 +13,7 @@ use crate::notes::{Notes, SubjectKind};
 use crate::proxy::split_keyword;
 use crate::{address, local};
 
-/// How deep files may include each other, as in OpenSSH.
+/// Limit (Inventories): The depth to which the files of an SSH configuration may `Include` each other, as in OpenSSH.
 const INCLUDE_DEPTH_MAX: usize = 16;
 /// OpenSSH's only keywords up to this length are `Host`, `Match`, `Port`, `Tag` and `User`.
 const SHORT_KEYWORD_BYTES_MAX: usize = 5;

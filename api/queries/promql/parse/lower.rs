@@ -15,7 +15,9 @@ use crate::expr::{
 use crate::math::Op;
 use crate::{Error, Result, bad, experimental};
 
-/// A query may have at most this many regular expressions, because each may need milliseconds and a megabyte to compile.
+/// Limit (Queries): The number of regular expressions in one query.
+///
+/// Each may need milliseconds and a megabyte to compile.
 const PATTERNS_MAX: usize = 64;
 
 pub(crate) struct Lowering<'a> {

@@ -4,11 +4,16 @@ use promql_parser::util::unquote_string;
 
 use crate::{Error, Result, bad, parse_duration_ms};
 
-/// A query may have at most this many bytes. That leaves room for the patterns with thousands of host names that Grafana generates.
+/// Limit (Queries): The length of one query.
+///
+/// That leaves room for the patterns with thousands of host names that Grafana generates.
 pub(crate) const BYTES_MAX: usize = 128 << 10;
+/// Limit (Queries): The number of tokens, such as names, numbers and operators, in one query.
 const TOKENS_MAX: usize = 10_000;
 /// Limits the depth of the tree, because the parser, the evaluator and `Drop` all recurse over it. This depth fits a stack of 2 MiB
 /// without optimisation.
+///
+/// Limit (Queries): The depth to which a query may be nested. Each operator in `a + b + c` adds a level.
 pub(crate) const DEPTH_MAX: usize = 200;
 
 #[derive(Clone, PartialEq, Debug)]

@@ -6,7 +6,7 @@ use rscaler_labels::Labels;
 use rscaler_promql::{Answer, Graph, Value, format_value};
 use rscaler_types::Problem;
 
-/// An answer may have at most this many bytes.
+/// Limit (Queries): The size of the response to one query.
 const BYTES_MAX: usize = 64 << 20;
 const TRUNCATED: &str = "results truncated due to limit";
 

@@ -26,11 +26,11 @@ use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
 use rscaler_types::{Problem, ResourceRef, Time};
 
-/// How long a query may take, including the time that it waits for a permit.
+/// Limit (Queries): The time that one query may take, including the time that it waits for other queries.
 pub(super) const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 /// A range query may have at most this many steps, as in Prometheus.
 const STEPS_MAX: i64 = 11_000;
-/// A list may have at most this many series, names or values.
+/// Limit (Queries): The number of items that the endpoints `series`, `labels` and `label/NAME/values` return.
 const LISTED_MAX: usize = 200_000;
 /// The version of Prometheus whose PromQL and API this server implements. Clients use it to decide which requests they send.
 const PROMETHEUS_VERSION: &str = "3.14.0";

@@ -13,6 +13,8 @@ use rscaler_documents::Node;
 use rscaler_types::Problem;
 use rscaler_types::{FieldError, NAME_PATTERN};
 
+/// Limit (Documents): The number of documents in one `apply`. If an import has more, print them with `--part 1`, `--part 2` and so on,
+/// and apply the parts in order.
 const DOCUMENTS_MAX: usize = 10_000;
 const YAML: [&str; 4] = ["application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml"];
 

@@ -19,7 +19,9 @@ use crate::routes::versioned;
 use rscaler_access::OPERATE;
 use rscaler_types::{FieldError, LabelledSample, LabelledSamples, Problem, ResourceRef};
 
-/// The size limit of a request. It is enough for a full batch with long names.
+/// Limit (Counters): The size of one request that pushes samples as JSON.
+///
+/// It is enough for a full batch with long names.
 const BATCH_BYTES_MAX: usize = 4 << 20;
 pub(super) const INSTANCE_BYTES_MAX: usize = 200;
 /// Maximum number of errors that are reported for one batch.

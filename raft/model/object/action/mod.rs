@@ -54,11 +54,13 @@ use super::{KindInfo, ObjectContent};
 use crate::{DAY, Kind, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
 use crate::{level, old_forms, stored};
 
-/// An encoded action may have at most this many bytes. Larger scripts and input belong in a file, which the action can refer to.
+/// Limit (Jobs): The size of one action. Keep a larger script or input in a stored file, which the action can refer to.
 pub const ACTION_BYTES_MAX: usize = MIB;
 const VARIABLE_BYTES_MAX: usize = 128;
 /// These variables affect which programs a script runs, so the output of a host must not replace them.
 const SHELL_VARIABLES: [&str; 6] = ["PATH", "IFS", "ENV", "BASH_ENV", "HOME", "SHELL"];
+/// Limit (Jobs): The number of `attempts` in a `retry`.
+const ATTEMPTS_MAX: u32 = 100;
 
 /// An action. It has a name if it is stored as an object, and none if it was given with a request.
 #[stored(fields = 8)]
@@ -434,7 +436,11 @@ pub struct Retry {
 
 impl Retry {
     pub(crate) fn check(&self, pointer: &str, errors: &mut ValidationErrors) {
-        errors.require((1..=100).contains(&self.attempts), &format!("{pointer}/attempts"), "give 1 to 100");
+        errors.require(
+            (1..=ATTEMPTS_MAX).contains(&self.attempts),
+            &format!("{pointer}/attempts"),
+            "give 1 to 100",
+        );
         errors.duration(
             &format!("{pointer}/backoff"),
             self.backoff,

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::ActionContent;
 use crate::{Summary, ValidationErrors, stored};
 
+/// Limit (Jobs): The length of a `pause`.
 const TIME_MAX: Duration = Duration::from_secs(12 * 3600);
 /// How much longer than its time a pause may take before it counts as timed out.
 const SLACK: Duration = Duration::from_secs(60);

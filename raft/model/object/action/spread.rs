@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::ActionKind;
 use crate::{ValidationErrors, Value, stored};
 
+/// Limit (Jobs): The length of a `batch_pause`.
+const PAUSE_MAX: Duration = Duration::from_secs(12 * 3600);
+
 /// How the tasks of a step are spread over time. They form groups: first the canaries, then the batches. A group starts when
 /// the one before it has ended.
 #[stored(fields = 7)]
@@ -76,7 +79,7 @@ impl Spread {
 
     pub(super) fn check(&self, kind: &ActionKind, errors: &mut ValidationErrors) {
         errors.require(self.max_failures_percent <= 100, "/max_failures", "a share from 0 to 100 percent");
-        errors.duration("/batch_pause", self.pause, Duration::ZERO, Duration::from_secs(12 * 3600));
+        errors.duration("/batch_pause", self.pause, Duration::ZERO, PAUSE_MAX);
         let has_groups = self.batch > 0 || self.canary > 0;
         errors.require(self.pause.is_zero() || has_groups, "/batch_pause", "this needs `batch` or `canary`");
         let is_key = self.order.label.iter().all(|label| (1..=63).contains(&label.len()));

@@ -7,6 +7,7 @@ use crate::{KIB, Summary, ValidationErrors, level, stored};
 
 /// By default, a step waits this much longer than the time for which its condition must hold.
 const DEFAULT_TIMEOUT_MARGIN: Duration = Duration::from_secs(300);
+/// Limit (Jobs): The time for which the condition of a `verify` step must hold.
 const HOLD_MAX: Duration = Duration::from_secs(12 * 3600);
 
 /// Waits until a condition has held for the series of a node. This action can only be defined inline in a step.

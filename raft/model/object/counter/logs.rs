@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 use super::options::is_unit;
 use crate::{Name, ValidationErrors, stored};
 
+/// Limit (Services and JVMs): The number of logs that one counter watches.
 const LOGS_MAX: usize = 20;
+/// Limit (Services and JVMs): The length of a pattern that is searched for in a log.
 const PATTERN_BYTES_MAX: usize = 512;
 
 /// A log, and which of its lines are counted. Without `file` and `unit`, it is the whole journal.

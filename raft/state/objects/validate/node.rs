@@ -3,6 +3,7 @@ use super::follow_jumps;
 use rscaler_model::{Kind, Name, Node, Spec, ValidationErrors};
 use rscaler_util::encodings::Missing;
 
+/// Limit (Services and JVMs): The number of entries in a host's `jvms`.
 const JVMS_MAX: usize = 64;
 
 /// Checks the JVMs and the jump hosts of a host.

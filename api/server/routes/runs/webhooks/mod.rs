@@ -18,6 +18,8 @@ use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 
+/// Limit (Webhooks): The size of the payload of one request.
+///
 /// GitHub and GitLab send at most 25 MB.
 const BODY_BYTES_MAX: usize = 25 * MIB;
 /// The size limit for usual bodies. A push with hundreds of commits, or a group of hundreds of alerts, is much smaller.

@@ -6,8 +6,9 @@ use prost::encoding::{self, DecodeContext, WireType};
 use rscaler_model::MetricMetadata;
 use rscaler_types::Problem;
 
-/// The largest body, before and after it is decompressed.
+/// Limit (Counters): The size of one remote write request, both before and after decompression.
 pub(super) const BODY_BYTES_MAX: usize = 8 << 20;
+/// Limit (Counters): The number of samples in one remote write request.
 pub(super) const SAMPLES_MAX: usize = 100_000;
 /// A series may have at most this many labels.
 pub(super) const LABELS_MAX: usize = 1024;
