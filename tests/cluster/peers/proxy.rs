@@ -28,7 +28,7 @@ impl Nginx {
 
     /// Also adds directives to the block `http`.
     async fn start(plane: &Plane, forgotten: &[&str], directives: &[String]) -> Nginx {
-        let manual = include_str!("../../../docs/operate/configuration.md");
+        let manual = include_str!("../../../docs/operate/peers.md");
         let example = manual.split("```nginx").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
         let address = free_address();
         let mut example = example.replace("443 ssl", &address).replace("https://", "http://");
