@@ -55,8 +55,8 @@ built_in! {
     SamplesLost: "rscaler.samples-lost", 180;
     /// An alert has notified nobody. If this trigger's own alert matches no route either, all default receivers get it.
     AlertUntold: "rscaler.alert-untold", 180;
-    /// Something else keeps a scaling policy from adding or removing hosts. In a cluster without a scaling policy, these reasons raise
-    /// `rscaler.out-of-service` instead.
+    /// A scaling policy can't add or remove a host, or can't evaluate an expression. In a cluster without a scaling policy, these reasons
+    /// raise `rscaler.out-of-service` instead.
     ScalingBlocked: "rscaler.scaling-blocked", 300;
     /// A load balancer fails, or a host is out of service although it is not cordoned, and scaling is not adding or removing it.
     OutOfService: "rscaler.out-of-service", 300;

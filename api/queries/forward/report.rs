@@ -31,6 +31,7 @@ const METRICS: [Metric; 5] = [
     ("forward_samples_waiting", "Samples in the queue for a remote store.", Gauge, |status| status.waiting),
     // Manual: Each peer has one queue for each remote store, which the label `store` names.
     ("forward_queue_bytes", "Memory of that queue.", Gauge, |status| status.bytes as u64),
+    // Manual: It is the limit of `rscaler_forward_queue_bytes`.
     ("forward_queue_max_bytes", "Beyond this, the queue drops its oldest samples.", Gauge, |_| {
         BYTES_MAX as u64
     }),

@@ -130,7 +130,7 @@ fn check_quorum(all: &[Peer], running: &[&Peer], has_leader: bool) -> Finding {
 /// Reports the likely causes of repeated disruptions.
 ///
 /// - `steadiness` warns: Unplanned elections or outages of peers repeat. The message names the likely cause.
-/// - `steadiness` warns: These disruptions have a further likely cause.
+/// - `steadiness` warns: Such disruptions have more than one likely cause. Each further cause gets its own line.
 async fn check_steadiness(client: &Client) -> Vec<Finding> {
     const CHECK: &str = "steadiness";
     let steadiness = match client.steadiness().await {
