@@ -8,11 +8,15 @@ use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 pub(super) const INDEX: &str = "docs/README.md";
 
 /// The pages that a test writes.
-pub(super) const GENERATED: [&str; 4] = [
+pub(super) const GENERATED: [&str; 8] = [
     "docs/reference/api.md",
     "docs/reference/commands.md",
+    "docs/reference/doctor.md",
     "docs/reference/kinds.md",
+    "docs/reference/limits.md",
+    "docs/reference/metrics.md",
     "docs/reference/settings.md",
+    "docs/reference/triggers.md",
 ];
 
 /// The path of a file of the repository.

@@ -1,10 +1,16 @@
-//! Generates four pages of `docs/reference` from the program's own descriptions of its API, its commands and its settings.
+//! Generates most pages of `docs/reference` from the program's own definitions and descriptions.
 
 mod api;
+mod causes;
 mod commands;
+mod doctor;
 mod fields;
 mod kinds;
+mod limits;
+mod metrics;
 mod settings;
+mod source;
+mod triggers;
 
 use super::assert_none;
 use super::page::{GENERATED, in_repository};
@@ -33,7 +39,16 @@ fn one_line(text: &str) -> String {
 #[test]
 fn the_reference_is_up_to_date() {
     let api = serde_json::to_value(rscaler_server::openapi::describe()).unwrap();
-    let texts = [api::page(&api), commands::page(), kinds::page(&api), settings::page(&api)];
+    let texts: [String; GENERATED.len()] = [
+        api::page(&api),
+        commands::page(),
+        doctor::page(),
+        kinds::page(&api),
+        limits::page(),
+        metrics::page(),
+        settings::page(&api),
+        triggers::page(),
+    ];
     let pages: Vec<(&str, String)> = GENERATED.into_iter().zip(texts).collect();
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         pages.iter().for_each(|(path, text)| std::fs::write(in_repository(path), text).unwrap());
