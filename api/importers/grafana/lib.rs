@@ -32,7 +32,7 @@ use self::json::{list, text};
 use self::notes::Notes;
 pub use self::stored::Store;
 
-/// A dashboard file may have at most this many bytes.
+/// Limit (Dashboards): The size of a dashboard's JSON that you import from Grafana.
 pub const BYTES_MAX: usize = 8 << 20;
 /// Punctuation that only separates the words of a title. Other characters distinguish titles, as in `C++` and `C#`.
 const SEPARATORS: &str = "-_/\\|:;,.()[]'\"–—·‘’“”";

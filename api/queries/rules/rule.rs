@@ -8,7 +8,7 @@ use rscaler_promql::{Inputs, Options, Query, SeriesSet, Storage, StorageError, V
 
 use crate::{Context, DefinitionError, EvaluationError, Template};
 
-/// An annotation is truncated to this many bytes.
+/// Limit (Triggers): The size of one annotation of an alert. A longer annotation is truncated.
 const ANNOTATION_BYTES_MAX: usize = 4096;
 
 /// An alerting or a recording rule, as it is written.

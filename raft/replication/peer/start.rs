@@ -28,7 +28,8 @@ use rscaler_model::secrets;
 use rscaler_model::secrets::SharedKeyring;
 use rscaler_model::{Neighbour, PeerId};
 
-/// How long to ask other peers for a snapshot if this one can't start without it.
+/// Limit (Peers and hosts): The time for which a peer that can't start without a snapshot asks the other peers for one. After that, it
+/// uses its own, if it has one.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 const SNAPSHOT_PAUSE: Duration = Duration::from_secs(1);
 /// How often the log's size is checked.

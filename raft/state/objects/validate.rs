@@ -27,6 +27,12 @@ use rscaler_util::encodings::Missing;
 
 /// The largest credential that is sealed in its object; a private key takes some 3 KiB.
 const CREDENTIAL_BYTES_MAX: usize = 64 << 10;
+/// Limit (Documents): The number of labels of one object. The import of a Prometheus rule needs two of them for itself.
+const LABELS_MAX: usize = 64;
+/// Limit (Documents): The length of the name of an object's label.
+const LABEL_KEY_BYTES_MAX: usize = 63;
+/// Limit (Documents): The length of the value of an object's label.
+const LABEL_VALUE_BYTES_MAX: usize = 255;
 
 /// Appends to `errors` what is wrong with `object`, as document number `document`.
 pub(crate) fn object(
@@ -39,9 +45,9 @@ pub(crate) fn object(
     let mut errors = ValidationErrors::default();
     let meta = &object.meta;
     errors.require(meta.description.len() <= 4096, "/description", "at most 4096 bytes");
-    errors.require(meta.labels.len() <= 64, "/labels", "at most 64 labels");
+    errors.require(meta.labels.len() <= LABELS_MAX, "/labels", "at most 64 labels");
     for (key, value) in &meta.labels {
-        if key.is_empty() || key.len() > 63 || value.len() > 255 {
+        if key.is_empty() || key.len() > LABEL_KEY_BYTES_MAX || value.len() > LABEL_VALUE_BYTES_MAX {
             errors.fail("/labels", format!("`{key}`: a key takes 1 to 63 bytes, a value up to 255"));
         }
     }

@@ -11,7 +11,7 @@ use crate::csv;
 use crate::failure::Done;
 use crate::output::{self, Format, cell, printable};
 
-/// At most this many series are drawn as graphs.
+/// Limit (Queries): The number of series that `rscaler query` draws as graphs. To see all series, add `--table` or `--csv`.
 const GRAPHS_MAX: usize = 20;
 /// About how many steps a range has without `--step`.
 const STEPS: i64 = 240;

@@ -13,6 +13,7 @@ use crate::context::Context;
 use rscaler_types::Problem;
 use rscaler_types::User;
 
+/// Limit (Documents): The length of a user's password.
 const PASSWORD_BYTES: std::ops::RangeInclusive<usize> = 8..=1024;
 
 pub(super) async fn prepare(

@@ -17,7 +17,7 @@ const ABOVE_MIN: &str = "it must be above `min`";
 const NO_SUCH_QUERY: &str = "the panel has no query with this number: the first query is 1";
 
 impl Dashboard {
-    /// A dashboard may have at most this many panels in all its rows.
+    /// Limit (Dashboards): The number of panels in all rows of one dashboard.
     pub const PANELS_MAX: usize = 1000;
 
     /// # Errors

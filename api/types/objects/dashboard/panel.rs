@@ -80,7 +80,7 @@ pub struct Panel {
 }
 
 impl Panel {
-    /// A panel may have at most this many queries.
+    /// Limit (Dashboards): The number of queries of one panel.
     pub const QUERIES_MAX: usize = 64;
 }
 

@@ -18,7 +18,7 @@ use super::wal::WalState;
 use super::{Applied, BlockKey, Error, Fatal, StoreConfig};
 use rscaler_series::Drain;
 
-/// How many damaged databases are kept for later inspection.
+/// Limit (Peers and hosts): The number of `state.damaged-N` directories that a peer keeps for later inspection. Older ones are deleted.
 const DAMAGED_KEPT_MAX: usize = 2;
 /// If the log has grown by this much since the last checkpoint, the peer counts as busy: see [`Garbage`].
 const BUSY_BYTES: u64 = 16 << 20;

@@ -26,6 +26,7 @@ const SECTIONS: &[&str] = &[
     "Series",
     "Remote stores",
     "Queries",
+    "Dashboards",
     "Triggers",
     "Jobs",
     "Runs",
@@ -86,9 +87,10 @@ fn read_limit(marked: &str, constant: &Constant, sources: &Sources) -> Result<Li
         return Err(format!("there is no section `{section}`"));
     }
     let is_size = constant.name.contains("BYTES") || description.starts_with("The memory");
+    let integer_text = if is_size { size_text } else { number_text };
     let value = match values::evaluate(constant, sources)? {
-        Value::Integer(bytes) if is_size => size_text(bytes),
-        Value::Integer(number) => number_text(number),
+        Value::Integer(number) => integer_text(number),
+        Value::Range(least, most) => format!("{} to {}", integer_text(least), integer_text(most)),
         Value::Seconds(seconds) => duration_text(seconds),
     };
     Ok(Limit { section: section.to_string(), description: description.to_string(), value })
@@ -155,6 +157,7 @@ mod tests {
             ("A: u8 = TWICE; const TWICE: u8 = 3", "3"),
             ("A_BYTES: usize = 200_000", "200,000 bytes"),
             ("A_BYTES: usize = model::File::BYTES_MAX + crate::MIB", "9 MiB"),
+            ("A_BYTES: RangeInclusive<usize> = 8..=1024", "8 bytes to 1 KiB"),
             ("A: Duration = Duration::from_secs(90)", "90 seconds"),
             ("A: Duration = Duration::from_mins(60)", "1 hour"),
             ("A: Duration = Duration::from_secs(30 * DAY.as_secs())", "30 days"),
@@ -169,6 +172,7 @@ mod tests {
         for (expression, expected) in [
             ("1.5", "can't evaluate `1.5`"),
             ("size()", "can't evaluate `size ()`"),
+            ("1..2", "can't evaluate `1 .. 2`"),
             ("1 / 0", "can't evaluate `1 / 0`"),
             ("if cfg!(unix) { 1 } else { 2 }", "can't evaluate `if cfg"),
             ("Duration::from_millis(1)", "can't evaluate `Duration"),

@@ -1,13 +1,15 @@
-//! Evaluates the expressions of constants. It knows only the forms that limits use: integers, arithmetic, casts, durations of whole
-//! seconds, other constants, and `if cfg!(test)`. Any other form is an error.
+//! Evaluates the expressions of constants. It knows only the forms that limits use: integers, arithmetic, casts, inclusive ranges,
+//! durations of whole seconds, other constants, and `if cfg!(test)`. Any other form is an error.
 
 use quote::ToTokens;
-use syn::{BinOp, Expr, ExprBinary, ExprCall, ExprIf, ExprLit, Lit, Stmt};
+use syn::{BinOp, Expr, ExprBinary, ExprCall, ExprIf, ExprLit, ExprRange, Lit, RangeLimits, Stmt};
 
 use super::constants::{Constant, Sources};
 
 pub(super) enum Value {
     Integer(u64),
+    /// A range of integers that includes both ends.
+    Range(u64, u64),
     /// A `Duration`.
     Seconds(u64),
 }
@@ -31,10 +33,16 @@ impl Evaluator<'_> {
             Expr::Paren(parenthesized) => self.value(&parenthesized.expr),
             Expr::Cast(cast) => self.value(&cast.expr),
             Expr::Binary(operation) => self.arithmetic(operation).map(Value::Integer),
+            Expr::Range(ExprRange {
+                start: Some(start),
+                limits: RangeLimits::Closed(_),
+                end: Some(end),
+                ..
+            }) => Ok(Value::Range(self.integer(start)?, self.integer(end)?)),
             Expr::Call(call) => self.seconds_of_constructor(call).map(Value::Seconds),
             Expr::MethodCall(call) if call.method == "as_secs" => match self.value(&call.receiver)? {
                 Value::Seconds(seconds) => Ok(Value::Integer(seconds)),
-                Value::Integer(_) => Err(unsupported(call)),
+                _ => Err(unsupported(call)),
             },
             Expr::Path(reference) => {
                 evaluate(&self.sources.resolve(&reference.path, self.constant)?, self.sources)
@@ -47,7 +55,7 @@ impl Evaluator<'_> {
     fn integer(&self, expression: &Expr) -> Result<u64, String> {
         match self.value(expression)? {
             Value::Integer(number) => Ok(number),
-            Value::Seconds(_) => Err(format!("`{}` is not an integer", text_of(expression))),
+            _ => Err(format!("`{}` is not an integer", text_of(expression))),
         }
     }
 
