@@ -93,7 +93,8 @@ pub const AUDIT_BYTES: u64 = if cfg!(test) { 2 << 20 } else { 96 << 20 };
 /// Limit (History and configuration): The size of the events outside the audit trail. At the limit, the oldest events of whoever takes
 /// the most space are deleted.
 pub const EVENTS_BYTES: u64 = 16 << 20;
-/// Budget of the descriptions of former nodes, without their samples.
+/// Limit (History and configuration): The size of the names and labels of removed hosts that still have samples. At the limit, the
+/// hosts that were removed first lose their samples.
 pub const FORMER_NODES_BYTES: u64 = if cfg!(test) { 128 << 10 } else { 16 << 20 };
 /// Budget of the descriptions of metrics.
 pub const METADATA_BYTES: u64 = 4 << 20;
