@@ -264,6 +264,10 @@ fn failed(error: peer::Error) -> Failure {
     let error = match error {
         // Replace this variant's message. It speaks of restoring, which is wrong for a backup that is being written or verified.
         peer::Error::Backup(cause) => anyhow::Error::from(cause).context("the backup can't be used"),
+        // Replace this one too, because it gives advice for starting a peer.
+        peer::Error::AlreadyPeer { dir, name, .. } => anyhow::anyhow!(
+            "{dir} has the data of peer `{name}`: stop that peer and move the directory aside, or choose another --data-dir"
+        ),
         other => other.into(),
     };
     Failure::Failed(format!("{error:#}"))

@@ -83,6 +83,7 @@ async fn the_key_opens_backups_after_the_keyring_was_replaced_and_after_a_restor
         &peer.api,
     ];
     assert_exit(&typed(&plane, &restore, &key), 0, "restored as peer");
+    assert_exit(&typed(&plane, &restore, &key), 1, "move the directory aside");
     plane.peers[0].restart();
     plane.ready(0).await;
     plane.get("secrets/key").await.unwrap();
