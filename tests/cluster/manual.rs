@@ -7,44 +7,50 @@ mod page;
 mod queues;
 mod recipes;
 mod reference;
+mod tour;
 
-use page::Page;
+use page::{CHANGELOG, Page};
 
 const README_WORDS_MAX: usize = 900;
-const GUIDE_WORDS_MAX: usize = 750;
-const PAGE_WORDS_MAX: usize = 2500;
-const CHAPTER_WORDS_MAX: usize = 4500;
-/// The guides that cover a whole topic, including its rules.
-const CHAPTERS: &[&str] = &[
-    "docs/guides/alerts.md",
-    "docs/guides/aws.md",
-    "docs/guides/counters.md",
-    "docs/guides/fabric-ansible-puppet.md",
-    "docs/guides/hosts.md",
-    "docs/guides/interfaces.md",
-    "docs/guides/jobs.md",
-    "docs/guides/jvms.md",
-    "docs/guides/linux.md",
-    "docs/guides/load-balancers.md",
-    "docs/guides/notifications.md",
-    "docs/guides/packs.md",
-    "docs/guides/releases.md",
-    "docs/guides/scaling.md",
-];
+const PAGE_WORDS_MAX: usize = 4500;
+/// The limit for all pages that a user reads, without the generated ones.
+const MANUAL_WORDS_MAX: usize = 55_000;
+
+fn words(page: &Page) -> usize {
+    page.text.split_whitespace().count()
+}
 
 #[test]
 fn pages_stay_short() {
     let too_long = Page::written().into_iter().filter_map(|page| {
         let max = match page.path.as_str() {
+            CHANGELOG => return None,
             "README.md" => README_WORDS_MAX,
-            path if CHAPTERS.contains(&path) => CHAPTER_WORDS_MAX,
-            path if path.starts_with("docs/guides/") => GUIDE_WORDS_MAX,
             _ => PAGE_WORDS_MAX,
         };
-        let words = page.text.split_whitespace().count();
-        (words > max).then(|| format!("{}: {words} words; at most {max}", page.path))
+        (words(&page) > max).then(|| format!("{}: {} words; at most {max}", page.path, words(&page)))
     });
     assert_none(too_long);
+}
+
+#[test]
+fn the_manual_stays_short() {
+    let total: usize = Page::for_users().iter().map(words).sum();
+    assert!(total <= MANUAL_WORDS_MAX, "the manual has {total} words; at most {MANUAL_WORDS_MAX}");
+}
+
+#[test]
+fn only_the_changelog_and_the_table_of_formats_name_an_old_release() {
+    let release = regex::Regex::new(r"(^|[\s(])(0\.\d+\.0)\b([^.]|\.\s|\.$|$)").unwrap();
+    let mut mistakes = Vec::new();
+    for page in Page::for_users() {
+        for line in page.text.lines().filter(|line| !line.contains(", checkpoint ")) {
+            if release.captures_iter(line).any(|found| &found[2] != env!("CARGO_PKG_VERSION")) {
+                mistakes.push(format!("{}: {line}", page.path));
+            }
+        }
+    }
+    assert_none(mistakes);
 }
 
 /// Fails with all mistakes, one below the other.

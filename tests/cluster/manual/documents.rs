@@ -13,20 +13,25 @@ use super::assert_none;
 use super::page::Page;
 use rscaler_test_support::plane::{Plane, binary};
 
-/// The page on whose objects all others build.
-const FLEET: &str = "docs/guides/interfaces.md";
+/// The objects that the tutorial makes with `hosts add`. All examples may use them.
+const TUTORIAL_OBJECTS: &str = "
+{kind: cluster, name: web}
+---
+{kind: ssh-profile, name: ops, user: ops, key: {secret: ops-key}}
+---
+{kind: node, name: web01, cluster: web, hostname: 10.0.0.11, ssh_profile: ops}
+---
+{kind: counter, name: linux, type: linux, clusters: [web]}
+";
 /// The first line of an example of a peer's settings.
 const SETTINGS: &str = "# /etc/rscaler/rscaler.yaml\n";
 /// The first lines of examples for other programs.
 const FOREIGN: [&str; 1] = ["# prometheus.yml\n"];
 
 /// The secrets and files that the text tells the reader to store by hand.
+const KEYS: [&str; 3] = ["dba-key", "deploy-key", "ops-key"];
 const SECRETS: [&str; 5] = ["db-password", "jmx", "ops-certificate", "slack-url", "smtp"];
 const FILES: [&str; 3] = ["jmx-ca.pem", "roles.tar.gz", "tomcat.tar.gz"];
-
-/// What the reader of the chapter on load balancers adds with commands.
-const BALANCER_HOST: &str = "{kind: cluster, name: edge}\n---\n{kind: node, name: lb, cluster: edge, hostname: 10.0.0.5, ssh_profile: ops}\n";
-const BALANCER_ACTION: &str = include_str!("../../../docs/examples/balancers/haproxy.yaml");
 
 /// Documents by their kind and name.
 type Objects = BTreeMap<String, Value>;
@@ -41,7 +46,7 @@ fn objects(yaml: &str) -> Result<Objects, serde_norway::Error> {
 fn store_by_hand(plane: &Plane) {
     let key =
         PrivateKey::from(Ed25519Keypair::from_seed(&rand::random())).to_openssh(LineEnding::LF).unwrap();
-    let mut documents = vec![json!({"kind": "secret", "name": "ops-key", "value": *key})];
+    let mut documents = KEYS.map(|name| json!({"kind": "secret", "name": name, "value": *key})).to_vec();
     documents.extend(SECRETS.map(|name| json!({"kind": "secret", "name": name, "value": "a secret"})));
     documents.extend(FILES.map(|name| json!({"kind": "file", "name": name, "content": "a file"})));
     plane.apply(&json!(documents).to_string());
@@ -96,15 +101,27 @@ fn refused(plane: &Plane, earlier: &mut Objects, page: &Page) -> Vec<String> {
     mistakes.collect()
 }
 
+/// A document replaces the whole object, so a reader who pasted it would lose what commands have put there.
+#[test]
+fn no_example_replaces_an_object_that_the_tutorial_has_made() {
+    let existing = objects(TUTORIAL_OBJECTS).unwrap();
+    let mut mistakes = Vec::new();
+    for page in Page::for_users() {
+        for block in page.blocks_in("yaml") {
+            let replaced = objects(&block.text).unwrap().into_keys().filter(|name| existing.contains_key(name));
+            mistakes.extend(replaced.map(|name| format!("{}: {name} exists: show `rscaler patch`", block.place)));
+        }
+    }
+    assert_none(mistakes);
+}
+
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_peer_takes_every_yaml_example_and_no_wrong_one() {
     let plane = Plane::start(1).await;
     store_by_hand(&plane);
     let mut fleet = Objects::new();
-    assert_none(refused(&plane, &mut fleet, &Page::read(FLEET)));
-    apply(&plane, &mut fleet, BALANCER_HOST).unwrap();
-    apply(&plane, &mut fleet, BALANCER_ACTION).unwrap();
+    apply(&plane, &mut fleet, TUTORIAL_OBJECTS).unwrap();
     assert_none(Page::written().iter().flat_map(|page| refused(&plane, &mut fleet.clone(), page)));
 
     for (wrong, named) in [

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::assert_none;
-use super::page::{GENERATED, INDEX, Page, in_repository};
+use super::page::{GENERATED, INDEX, INTERNALS_INDEX, Page, in_repository};
 
 /// The links of a page that lead nowhere.
 fn broken(page: &Page) -> Vec<String> {
@@ -35,9 +35,11 @@ fn every_link_leads_to_a_file_and_a_heading() {
 #[test]
 fn the_index_links_to_every_page() {
     let mut listed = vec![INDEX.to_string()];
-    listed.extend(Page::read(INDEX).links.iter().map(|link| format!("docs/{}", link.text)));
+    for (folder, index) in [("docs", INDEX), ("docs/internals", INTERNALS_INDEX)] {
+        listed.extend(Page::read(index).links.iter().map(|link| format!("{folder}/{}", link.text)));
+    }
     let unlisted = Page::below("docs").into_iter().filter(|page| !listed.contains(&page.path));
-    assert_none(unlisted.map(|page| format!("{} is missing in {INDEX}", page.path)));
+    assert_none(unlisted.map(|page| format!("{} is missing in its index", page.path)));
 }
 
 #[test]

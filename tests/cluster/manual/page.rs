@@ -4,8 +4,11 @@ use std::path::{Path, PathBuf};
 
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
-/// The page that lists all others.
+/// The page that lists the pages for users.
 pub(super) const INDEX: &str = "docs/README.md";
+/// The page that lists the pages for developers.
+pub(super) const INTERNALS_INDEX: &str = "docs/internals/README.md";
+pub(super) const CHANGELOG: &str = "docs/changelog.md";
 
 /// The pages that a test writes.
 pub(super) const GENERATED: [&str; 8] = [
@@ -52,6 +55,14 @@ impl Page {
         let mut pages = vec![Page::read("README.md"), Page::read("CONTRIBUTING.md")];
         pages.extend(Page::below("docs"));
         pages.retain(|page| !GENERATED.contains(&page.path.as_str()));
+        pages
+    }
+
+    /// The handwritten pages of the manual, without the internals and the changelog.
+    pub(super) fn for_users() -> Vec<Page> {
+        let mut pages = Page::below("docs");
+        pages.retain(|page| !page.path.starts_with("docs/internals/") && page.path != CHANGELOG);
+        pages.retain(|page| !page.text.contains(" is generated from the "));
         pages
     }
 

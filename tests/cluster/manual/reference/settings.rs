@@ -25,7 +25,7 @@ pub(super) fn page(api: &Value) -> String {
     let settings = schemas.named("Settings");
     format!(
         "{}\n## Of a peer\n\nEach is a key in the peer's file, and an environment variable: `data_dir` is `RSCALER_SERVER_DATA_DIR`.\n\
-         See [Configure a peer](../operate/configuration.md).\n{}\n## Of the control plane\n\n\
+         See [Configure a peer](../operate/peers.md#configure-a-peer).\n{}\n## Of the control plane\n\n\
          They are the same for all peers. Change them with `rscaler settings set NAME=VALUE`.\n{}",
         title("Settings", "the program's list of settings and the API's description"),
         table(["Setting", "Flag of `rscaler server`", "Meaning", "Default"], rows),
