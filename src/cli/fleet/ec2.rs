@@ -68,6 +68,9 @@ pub(crate) async fn ec2(client: &Client, format: Format, command: Ec2Command) ->
             .await?;
             let tasks = client.tasks(&TaskFilter::of_run(started.run), 1).await?;
             if let Some(host) = tasks.into_iter().find_map(|task| task.node) {
+                eprintln!(
+                    "a scaling policy may terminate this machine; to prevent that: `rscaler label host {host} protected=true`"
+                );
                 eprintln!("host `{host}` is now in cluster `{}`", launch.cluster);
             }
             Ok(())

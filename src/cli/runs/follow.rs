@@ -106,21 +106,26 @@ pub(crate) async fn run(client: &Client, id: u64, layout: Layout) -> Result<Run,
 /// Prints a line for each attempt that has ended and is followed by a retry. `reported` holds the tasks and attempts that were already
 /// printed.
 fn report_repeated_attempts(task: &Task, reported: &mut BTreeSet<(u64, u32)>) {
-    for Attempt { attempt, started, state, exit_code, reason, .. } in &task.history {
-        let is_repeated = *attempt < task.attempt || !task.state.is_final();
-        if !is_repeated
-            || started.is_none()
-            || *state == TaskState::Succeeded
-            || !reported.insert((task.id, *attempt))
-        {
-            continue;
+    for attempt in &task.history {
+        let is_repeated = attempt.attempt < task.attempt || !task.state.is_final();
+        let has_failed = attempt.started.is_some() && attempt.state != TaskState::Succeeded;
+        if is_repeated && has_failed && reported.insert((task.id, attempt.attempt)) {
+            eprintln!("{}: {}", subject(task), describe_repetition(attempt));
         }
-        let why = match (exit_code, reason) {
-            (Some(code), _) => format!("exit code {code}"),
-            (None, Some(reason)) => printable(reason),
-            (None, None) => cell(state),
-        };
-        eprintln!("{}: attempt {attempt} has failed ({why}), so it is tried again", subject(task));
+    }
+}
+
+fn describe_repetition(Attempt { attempt, state, exit_code, reason, .. }: &Attempt) -> String {
+    let why = match (exit_code, reason) {
+        (Some(code), _) => format!("exit code {code}"),
+        (None, Some(reason)) => printable(reason),
+        (None, None) => cell(state),
+    };
+    // The command of a lost attempt may still run on its host. The next attempt then follows it, and does not start it again.
+    if *state == TaskState::Lost {
+        format!("attempt {attempt} was interrupted ({why}), so the next attempt takes over")
+    } else {
+        format!("attempt {attempt} has failed ({why}), so it is tried again")
     }
 }
 

@@ -22,6 +22,7 @@ async fn one_command_launches_a_machine_and_says_how_to_end_the_wait_for_its_key
     let ended = launch.wait_with_output().unwrap();
     let output = String::from_utf8_lossy(&ended.stderr);
     assert!(ended.status.success(), "{rest:?}\n{output}");
+    assert!(output.contains("`rscaler label host web-1 protected=true`"), "{output}");
     assert!(output.ends_with("host `web-1` is now in cluster `web`\n"), "{output}");
     assert_eq!(world.plane.cli_ok(&["run", "--host", "web-1", "--", "echo here"]), "here\n");
     let (running, balanced) = world.instances().await;
