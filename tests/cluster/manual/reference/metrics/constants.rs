@@ -12,7 +12,7 @@ pub(super) fn of_probes() -> String {
 
 pub(super) fn of_current_state() -> String {
     let introduction = "\n## The current state\n\n\
-         These metrics are for joins with other series. They are not stored, so they show the current state for any time that you query.\n";
+         These metrics are for joins with other series. They are not stored, so they show the current state for any time that you query. Select them by their exact names, because a regular expression does not find them.\n";
     let files = ["api/queries/querier/unstored.rs", "api/queries/querier/planned_reboots.rs"];
     let rows = files.into_iter().flat_map(|path| rows_of(path, "rscaler_"));
     introduction.to_string() + &table(["Metric", "Meaning"], rows)
