@@ -28,7 +28,7 @@ pub struct ScalingPolicy {
     /// The action of type `deploy-node` that adds a host.
     #[schema(value_type = String)]
     pub deploy: Name,
-    /// The action of type `remove-node` that removes a host. Empty: the oldest host is removed, without steps.
+    /// The action of type `remove-node` that removes a host. Empty: hosts are removed without steps.
     #[schema(value_type = Option<String>)]
     pub remove: Option<Name>,
     /// When to add and remove hosts: at most 16 rules. Without rules, the policy keeps the number of hosts that you ask for.
