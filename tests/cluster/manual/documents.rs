@@ -108,8 +108,10 @@ fn no_example_replaces_an_object_that_the_tutorial_has_made() {
     let mut mistakes = Vec::new();
     for page in Page::for_users() {
         for block in page.blocks_in("yaml") {
-            let replaced = objects(&block.text).unwrap().into_keys().filter(|name| existing.contains_key(name));
-            mistakes.extend(replaced.map(|name| format!("{}: {name} exists: show `rscaler patch`", block.place)));
+            let replaced =
+                objects(&block.text).unwrap().into_keys().filter(|name| existing.contains_key(name));
+            mistakes
+                .extend(replaced.map(|name| format!("{}: {name} exists: show `rscaler patch`", block.place)));
         }
     }
     assert_none(mistakes);

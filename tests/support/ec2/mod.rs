@@ -11,5 +11,5 @@ mod scaling_group;
 mod xml;
 
 pub use cloud::{Cloud, Faults};
-pub use moto::{Moto, values};
+pub use moto::{Moto, moto_python, values};
 pub use scaling_group::{GroupState, ScalingGroup};

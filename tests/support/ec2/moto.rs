@@ -28,8 +28,8 @@ impl Drop for Moto {
     }
 }
 
-/// Where `scripts/tools.sh` installs moto.
-fn python() -> PathBuf {
+/// The Python for which `scripts/tools.sh` installs moto.
+pub fn moto_python() -> PathBuf {
     let requirements = include_str!("requirements.txt");
     let version = requirements.lines().find_map(|line| line.strip_prefix("moto==")).unwrap();
     crate::tools::cache().join(format!("moto-{version}/bin/python"))
@@ -38,7 +38,7 @@ fn python() -> PathBuf {
 impl Moto {
     /// Starts a server and waits until it listens.
     pub fn start() -> Moto {
-        let python = python();
+        let python = moto_python();
         assert!(python.exists(), "{} is missing: `scripts/test tools` installs it", python.display());
         let process = Command::new(python)
             .args(["-m", "moto.server", "-H", "127.0.0.1", "-p", "0"])
