@@ -69,12 +69,18 @@ pub(super) fn top(figures: &Figures) -> String {
     let mut services = SERVICES.each_ref();
     services.sort_by(|one, other| other.mib(figures).total_cmp(&one.mib(figures)));
     format!(
-        "   CPU        RSS   PID  PROGRAM\n{}",
+        "   CPU     MEMORY PROCESSES      PID  PROGRAM\n{}",
         services.map(|service| top_row(service, figures)).concat()
     )
 }
 
 fn top_row(service: &Service, figures: &Figures) -> String {
     let percent = 100.0 * figures.busy * f64::from(CORES) * service.cpu;
-    format!("{percent:4.0} % {:6.0} MiB {:5}  {}\n", service.mib(figures), service.pid, service.program)
+    format!(
+        "{percent:4.0} % {:6.0} MiB {:9} {:8}  {}\n",
+        service.mib(figures),
+        1,
+        service.pid,
+        service.program
+    )
 }
