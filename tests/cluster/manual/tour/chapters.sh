@@ -1,9 +1,9 @@
-# shellcheck shell=bash disable=SC2016,SC2154 # lab.sh comes first, and the hosts expand their own scripts.
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # lab.sh comes first, and the hosts expand their own scripts.
 # `before_PAGE` provides what the page's text says that the reader has. `after_PAGE` checks what the example has done outside rscaler.
 
 before_first_fleet() {
     start_host web01 10.0.0.11
-    replace https://ntfy.sh/TOPIC "$ntfy/phone"
+    replace https://ntfy.sh/TOPIC "$ntfy_url/phone"
 }
 
 after_first_fleet() {
@@ -51,7 +51,7 @@ before_alerts() {
 }
 
 before_notifications() {
-    as_reader "echo $ntfy/slack | rscaler secrets set slack-url; echo secret | rscaler secrets set smtp"
+    as_reader "echo $ntfy_url/slack | rscaler secrets set slack-url; echo secret | rscaler secrets set smtp"
 }
 
 after_notifications() {

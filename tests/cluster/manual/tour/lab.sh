@@ -10,7 +10,7 @@ export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin LC_ALL=C.UTF-8
 reader_home=/srv/reader
 # The folder in which the reader types.
 reader_folder=$reader_home
-ntfy=http://10.0.0.1:8025
+ntfy_url=http://10.0.0.1:8025
 
 # Repeats a command until it succeeds.
 soon() {
@@ -87,12 +87,12 @@ esac'
 
 start_phone() {
     "$NTFY" serve --config /dev/null --listen-http 10.0.0.1:8025 --visitor-request-limit-exempt-hosts 10.0.0.1 &>/run/ntfy.log &
-    soon curl -fs $ntfy/v1/health
+    soon curl -fs $ntfy_url/v1/health
 }
 
 # messages TOPIC: prints the title and the text of each message that ntfy has received.
 messages() {
-    curl -fs "$ntfy/$1/json?poll=1&since=all" |
+    curl -fs "$ntfy_url/$1/json?poll=1&since=all" |
         python3 -c 'import json, sys; [print(message.get("title", ""), message["message"], sep="\n") for message in map(json.loads, sys.stdin)]'
 }
 
