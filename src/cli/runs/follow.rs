@@ -121,9 +121,9 @@ fn describe_repetition(Attempt { attempt, state, exit_code, reason, .. }: &Attem
         (None, Some(reason)) => printable(reason),
         (None, None) => cell(state),
     };
-    // The command of a lost attempt may still run on its host. The next attempt then follows it, and does not start it again.
+    // A lost attempt has not failed. Its command may still run on the host, and then the next attempt only waits for the result.
     if *state == TaskState::Lost {
-        format!("attempt {attempt} was interrupted ({why}), so the next attempt takes over")
+        format!("attempt {attempt} was interrupted ({why}), so another attempt follows")
     } else {
         format!("attempt {attempt} has failed ({why}), so it is tried again")
     }

@@ -52,7 +52,7 @@ export const scalingPolicy: Hints = {
   },
   remove: {
     label: "Action that removes a host",
-    hint: "If empty, the oldest host is removed, without steps.",
+    hint: "If empty, hosts are removed without steps.",
   },
   rules: "The cluster grows if any rule wants more hosts. Without rules, it keeps the size that you set by hand.",
   "rules.type": {
