@@ -3,6 +3,8 @@
 
 before_first_fleet() {
     start_host web01 10.0.0.11
+    # Later examples run scripts with sudo, so make sure that they can't change this machine.
+    on web01 '[ ! -w / ] && [ ! -w /usr ]'
     replace https://ntfy.sh/TOPIC "$ntfy_url/phone"
 }
 
@@ -43,11 +45,6 @@ before_packs() {
         setsid --fork mariadbd --user mysql --innodb-log-file-size 4M
         redis-server --daemonize yes --dir /opt --bind 127.0.0.1 --requirepass secret'
     soon on db01 'redis-cli PING && mariadb --execute "GRANT PROCESS, SLAVE MONITOR ON *.* TO ops@localhost IDENTIFIED VIA unix_socket"'
-}
-
-before_alerts() {
-    # The hosts see this machine's disks, so the repair must not delete anything if one of them is full.
-    replace ' -delete' ''
 }
 
 before_notifications() {

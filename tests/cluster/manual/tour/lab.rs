@@ -31,6 +31,9 @@ impl Lab {
             .arg([include_str!("lab.sh"), include_str!("chapters.sh"), "obey"].concat())
             .arg("bash")
             .arg(exchange.path())
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap())
+            .env("HOME", "/srv")
             .env("REPOSITORY", env!("CARGO_MANIFEST_DIR"))
             .env("RSCALER", binary())
             .env("HEARTBEAT", format!("{heartbeat_variable}={heartbeat}"))
@@ -61,6 +64,11 @@ impl Lab {
         let output = self.run("type_input").replace("[y/N] ", "[y/N] y\n");
         println!("{output}");
         output
+    }
+
+    /// Types a command until it succeeds, because a busy machine can make it fail for a moment. Panics if it keeps failing.
+    pub(super) fn try_command(&mut self, command: &str) -> String {
+        self.type_command(&format!("for _ in $(seq 30); do (\n{command}\n) && exit; sleep 2; done; exit 1"))
     }
 
     /// Saves a file in the reader's folder.

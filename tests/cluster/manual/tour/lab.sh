@@ -60,7 +60,7 @@ make_accounts() {
         echo "$account ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/$account
     done
     mkdir $reader_home/docs
-    mount --bind "$REPOSITORY/docs" $reader_home/docs
+    mount --bind --read-only "$REPOSITORY/docs" $reader_home/docs
     as_reader 'ssh-keygen -q -t ed25519 -N "" -f ~/.ssh/id_ed25519 && echo "StrictHostKeyChecking accept-new" >~/.ssh/config'
 }
 
@@ -107,10 +107,22 @@ pretend_steady_load() {
     done
 }
 
+# Examples run scripts with sudo, such as one that deletes files from a full disk. So a host can't write to this machine's file systems.
+protect_this_machine() {
+    local mount
+    while read -r mount; do
+        case $mount in
+        /proc | /proc/* | /dev | /dev/* | /etc | /var) ;;
+        *) ! mountpoint --quiet "$mount" || mount -o remount,bind,ro "$mount" ;;
+        esac
+    done <<<"$(findmnt --list --noheadings --output TARGET)"
+}
+
 # Runs as the first process of the host $1.
 run_host() {
     local account folder manager own=/srv/hosts/$1
     hostname "$1"
+    protect_this_machine
     for folder in /run /tmp /opt /srv/ops /srv/deploy /usr/local/bin /usr/local/sbin; do mount -t tmpfs -o mode=755 none $folder; done
     chmod 1777 /tmp
     mkdir /run/sshd
@@ -128,7 +140,7 @@ run_host() {
     "$SSHD" -D -e -f /dev/null -h "$own/key" -o UsePAM=no -o PidFile=none -o 'Subsystem sftp internal-sftp' &
     wait
 }
-export -f run_host
+export -f run_host protect_this_machine
 declare -A host_pids
 
 # start_host NAME ADDRESS: starts a host that accepts the keys which the reader has made so far.
@@ -187,7 +199,15 @@ wait_for_metrics() {
 
 # hook NAME: calls this function of `chapters.sh`, if there is one.
 hook() {
-    if declare -F "$1" >/dev/null; then "$1"; fi
+    if declare -F "$1" >/dev/null; then
+        "$1"
+        unset -f "$1"
+    fi
+}
+
+# Prints the hooks that were never called, for example because their page was renamed.
+unused_hooks() {
+    compgen -A function | sed -n -E '/^(before|after)_/p'
 }
 
 # Runs each line from the test as a command, and replies with an empty line once the exchanged file `output` has what it printed.
@@ -201,6 +221,8 @@ obey() {
     pretend_steady_load &
     start_phone
     while read -r command; do
+        # A server that an earlier command has started may still write to the old file.
+        rm -f "$exchange/output"
         eval "$command" </dev/null &>"$exchange/output"
         echo
     done

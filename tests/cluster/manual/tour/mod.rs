@@ -31,6 +31,10 @@ const OUTPUT_TIMEOUT: Duration = Duration::from_secs(150);
 
 type Block = (String, Piece);
 
+fn only_reads(command: &str) -> bool {
+    READING_COMMANDS.iter().any(|start| command.starts_with(start))
+}
+
 /// The chapters, in the order of the index.
 fn chapters() -> Vec<Page> {
     let links = Page::read(INDEX).links;
@@ -80,7 +84,8 @@ impl Reader {
     }
 
     fn type_command(&mut self, block: &Piece, command: &str) {
-        let printed = self.lab.type_command(command);
+        let printed =
+            if only_reads(command) { self.lab.try_command(command) } else { self.lab.type_command(command) };
         let warnings = printed.lines().filter(|line| line.starts_with("warning:"));
         self.mistakes.extend(warnings.map(|line| format!("{}: {line}", block.place)));
         self.printed.push_str(&printed);
@@ -106,13 +111,15 @@ impl Reader {
             let printed = [earlier.as_str(), &repeated, &self.lab.run("messages phone")].join("\n");
             let missing = output::missing_lines(&shown.text, &printed);
             if missing.is_empty() || Instant::now() > deadline {
+                // They are printed at once, because a later failure would hide them.
+                missing.iter().for_each(|line| println!("NOT PRINTED: {line}"));
                 self.mistakes
                     .extend(missing.iter().map(|line| format!("{}: not printed: {line}", shown.place)));
                 return;
             }
             std::thread::sleep(Duration::from_secs(2));
-            if READING_COMMANDS.iter().any(|start| self.last_command.starts_with(start)) {
-                repeated = self.lab.type_command(&self.last_command);
+            if only_reads(&self.last_command) {
+                repeated = self.lab.try_command(&self.last_command);
             }
         }
     }
@@ -144,6 +151,7 @@ async fn the_tutorial_and_the_first_example_of_each_chapter_work_in_order() {
         let losses = objects::losses(&before, &reader.objects());
         reader.mistakes.extend(losses.iter().map(|loss| format!("{}: {loss}", chapter.path)));
     }
+    assert_eq!(reader.lab.run("unused_hooks"), "", "chapters.sh names pages that the index lacks");
     assert_none(reader.mistakes);
 }
 
