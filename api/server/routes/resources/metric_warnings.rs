@@ -34,6 +34,13 @@ const OPTIONAL_GROUPS: [&str; 12] = [
     "udp_queues",
     "vmstat",
 ];
+/// The metrics of a counter of type `linux` that have no series while a host is idle, or its units are healthy.
+const OCCASIONAL_METRICS: [&str; 4] = [
+    "node_program_cpu_cores",
+    "node_systemd_service_restart_total",
+    "node_systemd_unit_problem",
+    "node_systemd_unit_state",
+];
 
 /// Whether a counter gives a metric.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -212,7 +219,9 @@ impl<'a> MetricCheck<'a> {
         }
         let is_unchanged =
             self.future.state.counter(name).is_some_and(|present| present.source == counter.source);
-        if is_unchanged && stored.is_complete { Gives::No } else { Gives::Perhaps }
+        let is_occasional =
+            matches!(counter.source, CounterSource::Linux(_)) && OCCASIONAL_METRICS.contains(&metric);
+        if is_unchanged && stored.is_complete && !is_occasional { Gives::No } else { Gives::Perhaps }
     }
 
     fn read_stored(&self, counter: &Name) -> StoredMetrics<'a> {

@@ -192,11 +192,6 @@ save_input() {
     install -o reader -m 644 "$exchange/input" "$reader_folder/$1"
 }
 
-# wait_for_metrics FILE: a person is slower than the first readings, so they get no warning that a metric of these documents is missing.
-wait_for_metrics() {
-    soon as_reader "! rscaler apply --dry-run -f $1 2>&1 | grep 'at present'"
-}
-
 # hook NAME: calls this function of `chapters.sh`, if there is one.
 hook() {
     if declare -F "$1" >/dev/null; then

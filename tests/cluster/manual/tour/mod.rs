@@ -94,9 +94,7 @@ impl Reader {
 
     /// Saves the documents in `file`. Without a file, it applies them at once.
     fn use_documents(&mut self, block: &Piece, file: Option<&str>) {
-        let name = file.unwrap_or("example.yaml");
-        self.lab.save(name, &block.text);
-        self.lab.run(&format!("wait_for_metrics {name}"));
+        self.lab.save(file.unwrap_or("example.yaml"), &block.text);
         if file.is_none() {
             self.type_command(block, "rscaler apply -f example.yaml");
         }
