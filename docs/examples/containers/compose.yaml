@@ -1,4 +1,4 @@
-# Three peers on one machine. No container engine has run this file. See docs/operate/peers.md.
+# Three peers on one machine. No container engine has run this file. See docs/operate/containers.md.
 name: rscaler
 
 x-peer: &peer

@@ -1,4 +1,4 @@
-# Three peers on three nodes. No Kubernetes cluster has run this file. See docs/operate/peers.md.
+# Three peers on three nodes. No Kubernetes cluster has run this file. See docs/operate/containers.md.
 apiVersion: v1
 kind: Service
 metadata:

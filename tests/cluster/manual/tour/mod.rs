@@ -19,6 +19,8 @@ use crate::first_path::nodes;
 use lab::Lab;
 
 const TUTORIAL: &str = "docs/start/first-fleet.md";
+/// Its first example builds an image, which takes too long here. `scripts/packaging/check-image` tries that image.
+const CONTAINERS: &str = "docs/operate/containers.md";
 /// Commands that only read. The reader repeats them until the first samples have arrived, or the incident has ended.
 const READING_COMMANDS: [&str; 5] = [
     "rscaler query",
@@ -40,7 +42,8 @@ fn chapters() -> Vec<Page> {
     let links = Page::read(INDEX).links;
     let chapters =
         links.iter().filter(|link| link.text.starts_with("guides/") || link.text.starts_with("operate/"));
-    chapters.map(|link| Page::read(&format!("docs/{}", link.text))).collect()
+    let paths = chapters.map(|link| format!("docs/{}", link.text));
+    paths.filter(|path| path != CONTAINERS).map(|path| Page::read(&path)).collect()
 }
 
 /// The blocks of a chapter up to the first heading after its first block.
