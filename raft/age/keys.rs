@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_text_is_told_what_it_is() {
+    fn the_error_for_a_wrong_text_says_what_it_is() {
         let key = Identity([7; 32]);
         let text = key.expose();
         for (wrong, expected) in [

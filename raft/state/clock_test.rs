@@ -78,7 +78,7 @@ impl Plane {
         self.driver.state.token_by_hash(&hash()).is_some()
     }
 
-    fn told(&self) -> Vec<String> {
+    fn clock_events(&self) -> Vec<String> {
         self.driver.events(|kind| {
             matches!(kind, EventKind::PeerClock(_) | EventKind::ClockSetBack | EventKind::TriggerFired { .. })
         })
@@ -100,7 +100,7 @@ fn a_leader_whose_clock_is_forty_days_ahead_changes_nothing() {
         assert_eq!(plane.samples(), plane.taken);
         let side = if error > 0 { "ahead of" } else { "behind" };
         assert_eq!(
-            plane.told(),
+            plane.clock_events(),
             [
                 format!(
                     "the clock of peer peer1 is 40 days {side} the control plane's, which follows only what most peers show"
@@ -148,7 +148,7 @@ fn a_peer_alone_recovers_from_an_hour_of_a_wrong_clock_and_loses_nothing() {
     plane.driver.push(&[("web01", at + 2, 1.0)]);
     plane.driver.pass(62_000);
     assert_eq!(fired(&plane.driver), before + 2, "it is silent");
-    assert_eq!(plane.told().iter().filter(|told| told.ends_with("is set back")).count(), 1);
+    assert_eq!(plane.clock_events().iter().filter(|event| event.ends_with("is set back")).count(), 1);
 }
 
 #[test]
@@ -185,7 +185,7 @@ fn a_control_plane_that_stood_still_for_weeks_goes_on_at_once_and_deletes_later(
     assert_eq!(plane.pass(600, &[0, 0, 0]), 0);
     assert_eq!(plane.wall(), plane.now);
     assert_eq!(plane.samples(), plane.taken, "raw samples are kept for 15 days");
-    assert_eq!(plane.told(), Vec::<String>::new(), "nobody was wrong, and nobody silent");
+    assert_eq!(plane.clock_events(), Vec::<String>::new(), "nobody was wrong, and nobody silent");
 }
 
 #[test]

@@ -97,9 +97,9 @@ mod tests {
         let times = [299_999, 300_000, 599_999, 600_000, 1_500_000];
         let values = [1.0, 2.0, 4.0, 8.0, -1.0];
         let rollups = of_samples(&times, &values, 300_000);
-        let told: Vec<_> = rollups.iter().map(|r| (r.start, r.min, r.max, r.sum, r.count)).collect();
+        let summaries: Vec<_> = rollups.iter().map(|r| (r.start, r.min, r.max, r.sum, r.count)).collect();
         assert_eq!(
-            told,
+            summaries,
             [
                 (0, 1.0, 1.0, 1.0, 1),
                 (300_000, 2.0, 4.0, 6.0, 2),

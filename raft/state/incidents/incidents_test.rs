@@ -81,11 +81,11 @@ fn an_incident_keeps_its_story_after_its_runs_and_a_restart() {
     let mut driver = with_trigger(hot(repairing));
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.finish_repair(driver.repairs()[0], "freed 3 GB\n");
-    driver.told(2);
+    driver.deliver_as_text(2);
     driver.restart();
     driver.acknowledge(1);
     driver.push_instances(&[("web01", "/a", 1.0)]);
-    driver.told(2);
+    driver.deliver_as_text(2);
     driver.restart();
     use EntryKind as K;
     assert_eq!(driver.story(1), [K::Fired, K::Repair, K::Message, K::Acknowledged, K::Recovered, K::Message]);
@@ -104,7 +104,7 @@ fn the_alerts_of_a_host_share_an_incident_also_without_receivers() {
     driver.push_instances(&[("web01", "/a", 9.0), ("web01", "/b", 9.0), ("web02", "/a", 9.0)]);
     driver.pass(1000);
     driver.push_instances(&[("web01", "/a", 1.0), ("web02", "/a", 1.0)]);
-    assert_eq!(driver.told(2), NOTHING);
+    assert_eq!(driver.deliver_as_text(2), NOTHING);
     assert_eq!([1, 2].map(|id| driver.end_of(id)), [None, Some(IncidentEnd::Recovered)]);
     let note = driver.state.incident(1).unwrap().entries_of(EntryKind::Note).next().unwrap();
     assert_eq!(note.text, "nobody was told: its trigger has no receiver");
@@ -116,7 +116,7 @@ fn only_the_incidents_that_nobody_has_acknowledged_escalate() {
     let escalate = Escalation { after: secs(60), to: vec![name("boss")] };
     driver.change_settings(|settings| settings.escalate = Some(escalate)).unwrap();
     driver.push_instances(&[("web01", "/a", 9.0)]);
-    driver.told(2);
+    driver.deliver_as_text(2);
     driver.acknowledge(1);
     driver.push_instances(&[("web02", "/a", 9.0)]);
     let escalated = "boss 0: hot fires on web02, and nobody has acknowledged it";
@@ -136,7 +136,7 @@ fn only_the_incidents_that_nobody_has_acknowledged_escalate() {
 fn a_further_alert_withdraws_the_acknowledgement() {
     let mut driver = with_trigger(hot(|trigger| trigger.notify.repeat = Some(secs(60))));
     driver.push_instances(&[("web01", "/a", 9.0)]);
-    driver.told(2);
+    driver.deliver_as_text(2);
     driver.apply(Command::Acknowledge { trigger: name("hot"), note: String::new() }).unwrap();
     assert_eq!(driver.pages(70), NOTHING);
     driver.push_instances(&[("web01", "/b", 9.0)]);
@@ -175,10 +175,10 @@ fn what_is_open_during_the_upgrade_keeps_its_key_and_its_acknowledgement() {
 fn a_day_without_samples_ends_nothing_but_a_complete_reading_does() {
     let mut driver = with_trigger(hot(|_| ()));
     driver.push_instances(&[("web01", "/a", 9.0)]);
-    driver.told(2);
+    driver.deliver_as_text(2);
     driver.push_instances(&[("web01", "/a", UNMEASURED)]);
     driver.pass(86_500_000);
-    assert_eq!(driver.told(7), NOTHING);
+    assert_eq!(driver.deliver_as_text(7), NOTHING);
     assert!(
         driver.state.alerts_of(&name("hot")).all(|active| active.alert.unmeasured_since.is_some())
             && driver.end_of(1).is_none()
@@ -195,12 +195,12 @@ fn a_sum_does_not_recover_because_a_host_is_silent() {
         trigger.conditions_mut().aggregate = Aggregate::Sum;
     }));
     let mut feed = |samples: &[(&str, &str, f64)]| {
-        let mut told = Vec::new();
+        let mut messages = Vec::new();
         for _ in 0..12 {
             driver.push_instances(samples);
-            told.extend(driver.pages(5));
+            messages.extend(driver.pages(5));
         }
-        told
+        messages
     };
     assert_eq!(feed(&[("web01", "/a", 1.0), ("web02", "/a", 9.0)]), ["tell 0: hot fires"]);
     assert_eq!(feed(&[("web01", "/a", 1.0)]), NOTHING);
@@ -211,7 +211,7 @@ fn a_sum_does_not_recover_because_a_host_is_silent() {
 fn a_person_can_close_an_incident_and_a_new_sample_begins_another() {
     let mut driver = with_trigger(hot(|trigger| trigger.notify.group_wait = secs(30)));
     driver.push_instances(&[("web01", "/a", 9.0)]);
-    driver.told(35);
+    driver.deliver_as_text(35);
     let close = Command::CloseIncident { id: 1, note: String::new() };
     driver.apply(close.clone()).unwrap();
     assert_eq!(driver.deliver(1)[0].1.status, Status::Recovered);
@@ -229,7 +229,7 @@ fn an_edit_that_matches_nothing_keeps_the_incident_and_repairs_nothing_again() {
     let mut driver = with_trigger(hot(repairing));
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.finish_repair(driver.repairs()[0], "");
-    driver.told(2);
+    driver.deliver_as_text(2);
     driver.put(
         "hot",
         hot(|trigger| {
@@ -237,7 +237,7 @@ fn an_edit_that_matches_nothing_keeps_the_incident_and_repairs_nothing_again() {
             trigger.conditions_mut().when[0].instance = Some("/typo".to_string());
         }),
     );
-    assert_eq!(driver.told(120), NOTHING);
+    assert_eq!(driver.deliver_as_text(120), NOTHING);
     let triggers = [name("hot")];
     let [(trigger, subject)] = driver.state.listed_alerts(&triggers, &|_| true, 0..9)[..] else {
         panic!("the alert is still listed, once");
@@ -246,7 +246,7 @@ fn an_edit_that_matches_nothing_keeps_the_incident_and_repairs_nothing_again() {
     driver.put("hot", hot(repairing));
     driver.pass(1000);
     driver.push_instances(&[("web01", "/a", 9.0)]);
-    assert_eq!(driver.told(60), NOTHING);
+    assert_eq!(driver.deliver_as_text(60), NOTHING);
     assert_eq!((driver.end_of(1), driver.repairs().len()), (None, 1));
 }
 
@@ -317,12 +317,12 @@ fn a_value_of_the_cluster_ends_with_its_last_series() {
     }));
     for _ in 0..3 {
         driver.push_instances(&[("web01", "/a", 9.0)]);
-        driver.told(10);
+        driver.deliver_as_text(10);
     }
-    driver.told(60);
+    driver.deliver_as_text(60);
     assert_eq!(driver.end_of(1), None);
     driver.try_delete(Kind::Node, "web01").unwrap();
-    driver.told(7);
+    driver.deliver_as_text(7);
     assert!(driver.end_of(1).is_some());
 }
 
@@ -341,7 +341,7 @@ fn an_incident_keeps_the_criterion_with_which_it_fired() {
     ] {
         let mut driver = at_level(level, with_expr(expr));
         driver.evaluate("hot", &[("node=web01", 500.0)]);
-        driver.told(2);
+        driver.deliver_as_text(2);
         driver.put("hot", with_expr("load1 > 456"));
         driver.evaluate("hot", &[("node=web01", 500.0)]);
         driver.try_delete(Kind::Trigger, "hot").unwrap();
@@ -462,7 +462,7 @@ fn an_incident_moves_with_its_host() {
     driver.put("db", cluster());
     driver.put("web01", node("db"));
     driver.evaluate("hot", &[("node=web01", 1.0)]);
-    driver.told(7);
+    driver.deliver_as_text(7);
     assert_eq!(
         (driver.end_of(1), &driver.state.incident(1).unwrap().alert.cluster),
         (None, &Some(name("db")))
@@ -474,7 +474,7 @@ fn before_plans_the_end_of_a_key_is_sent_again_after_a_late_refusal() {
     let mut driver =
         at_level(level::PLANS - 1, expression(|trigger| trigger.notify.to = Some(vec![name("page")])));
     driver.evaluate("hot", &[("node=web01", 1.0)]);
-    driver.told(2);
+    driver.deliver_as_text(2);
     driver.evaluate("hot", &[]);
     driver.pass(70_000);
     let task = driver.state.open_tasks().next().unwrap().id.0;
@@ -500,8 +500,8 @@ fn built_in_triggers_escalate_and_no_route_swallows_the_warning_of_itself() {
         driver.apply(Command::Evaluated(vec![report.clone()])).unwrap();
         driver.pass(wait);
     }
-    let told = Vec::from_iter(driver.deliver(100).into_iter().map(|(to, ..)| to.to_string()));
-    assert_eq!(told, ["tell", "boss", "tell"]);
+    let receivers = Vec::from_iter(driver.deliver(100).into_iter().map(|(to, ..)| to.to_string()));
+    assert_eq!(receivers, ["tell", "boss", "tell"]);
 }
 
 fn looking() -> Step {

@@ -40,10 +40,10 @@ fn with_trigger(trigger: Spec) -> Driver {
 fn a_second_disk_is_reported_and_each_message_has_the_present_values() {
     let mut driver = with_trigger(hot(|trigger| trigger.per = Per::Series));
     driver.push_instances(&[("web01", "/a", 5.123_456)]);
-    assert_eq!(driver.told(3), ["tell: hot fires on web01: load1 `/a` is 5.123, > 4"]);
+    assert_eq!(driver.deliver_as_text(3), ["tell: hot fires on web01: load1 `/a` is 5.123, > 4"]);
     driver.push_instances(&[("web01", "/a", 7.0), ("web01", "/b", 9.0)]);
     assert_eq!(
-        driver.told(3),
+        driver.deliver_as_text(3),
         [
             "tell: hot fires on web01: load1 `/b` is 9, > 4; its steps have not begun: run 1 still repairs this host | load1 `/a` is 7, > 4"
         ]
@@ -57,15 +57,15 @@ fn a_second_disk_is_reported_and_each_message_has_the_present_values() {
 #[test]
 fn a_relapse_within_the_cooldown_is_reported() {
     let mut driver = with_trigger(hot(|trigger| trigger.cooldown = secs(3600)));
-    let mut told = Vec::new();
+    let mut messages = Vec::new();
     for value in [9.0, 1.0, 9.0] {
         driver.push_instances(&[("web01", "/a", value)]);
-        told = driver.told(3);
+        messages = driver.deliver_as_text(3);
     }
     assert!(
-        told[0]
+        messages[0]
             .ends_with("the last repair did not last, and the cooldown holds back the next for 60 minutes"),
-        "{told:?}"
+        "{messages:?}"
     );
 }
 
@@ -73,14 +73,14 @@ fn a_relapse_within_the_cooldown_is_reported() {
 fn a_changed_threshold_or_query_neither_reports_a_recovery_nor_repairs_again() {
     let mut driver = with_trigger(hot(|_| ()));
     driver.push_instances(&[("web01", "/a", 9.0)]);
-    driver.told(3);
+    driver.deliver_as_text(3);
     driver.put(
         "hot",
         hot(|trigger| (trigger.conditions_mut().when[0].threshold, trigger.hold) = (5.0, secs(60))),
     );
-    assert_eq!(driver.told(20), NOTHING);
+    assert_eq!(driver.deliver_as_text(20), NOTHING);
     driver.push_instances(&[("web01", "/a", 9.0)]);
-    assert_eq!(driver.told(70), NOTHING);
+    assert_eq!(driver.deliver_as_text(70), NOTHING);
     assert_eq!(driver.events(|kind| matches!(kind, EventKind::TriggerFired { .. })).len(), 1);
 }
 
@@ -90,11 +90,11 @@ fn an_alert_that_an_earlier_release_has_reported_is_not_reported_again_but_its_e
     driver.put("hot", hot(|_| ()));
     driver.pass(1000);
     driver.push_instances(&[("web01", "/a", 9.0), ("web01", "/b", 9.0)]);
-    assert_eq!(driver.told(3).len(), 1);
+    assert_eq!(driver.deliver_as_text(3).len(), 1);
     driver.use_level();
-    assert_eq!(driver.told(12), NOTHING);
+    assert_eq!(driver.deliver_as_text(12), NOTHING);
     driver.push_instances(&[("web01", "/a", 1.0), ("web01", "/b", 1.0)]);
-    assert!(driver.told(3)[0].starts_with("tell: hot has recovered on web01"));
+    assert!(driver.deliver_as_text(3)[0].starts_with("tell: hot has recovered on web01"));
 }
 
 #[test]
@@ -104,29 +104,30 @@ fn a_cause_without_a_node_explains_no_node() {
     driver.put("hot", hot(|trigger| trigger.notify.depends_on = vec![name("down")]));
     driver.evaluate("down", &[("instance=switch", 0.0), ("node=web02", 0.0)]);
     driver.push_instances(&[("web01", "/a", 9.0), ("web02", "/a", 9.0)]);
-    assert_eq!(driver.told(3), ["tell: hot fires on web01: load1 `/a` is 9, > 4"]);
+    assert_eq!(driver.deliver_as_text(3), ["tell: hot fires on web01: load1 `/a` is 9, > 4"]);
 }
 
 #[test]
 fn a_server_that_a_pack_reports_as_down_is_not_reported_again_as_a_failed_unit() {
-    let told = |pack_tells: &str| {
+    let messages_with = |pack_receiver: &str| {
         let mut driver = at_level(level::PLANS - 1, 1);
-        for (trigger, label, receiver) in [("failed", "suggestion", "tell"), ("down", "pack", pack_tells)] {
+        for (trigger, label, receiver) in [("failed", "suggestion", "tell"), ("down", "pack", pack_receiver)]
+        {
             let mut change = put(trigger, expression(|spec| spec.notify = to(&[receiver])));
             let rscaler_command::Change::Put { labels, .. } = &mut change else { panic!("it puts") };
             labels.insert(label.into(), "it".into());
             driver.configure(vec![change]).unwrap();
         }
         driver.evaluate("down", &[("node=web01 name=redis", 0.0)]);
-        assert_eq!(driver.told(3).len(), 1);
+        assert_eq!(driver.deliver_as_text(3).len(), 1);
         let units =
             [("node=web01 name=redis", 1.0), ("node=web01 name=shop", 2.0), ("node=web02 name=redis", 3.0)];
         driver.evaluate("failed", &units);
-        driver.told(3).join(" ")
+        driver.deliver_as_text(3).join(" ")
     };
-    let same = told("tell");
+    let same = messages_with("tell");
     assert!(!same.contains("is 1") && same.contains("is 2") && same.contains("is 3"), "{same}");
-    assert!(told("page").contains("is 1"));
+    assert!(messages_with("page").contains("is 1"));
 }
 
 #[test]
@@ -141,13 +142,13 @@ fn a_receiver_with_a_route_hears_only_of_its_alerts_and_of_their_end() {
     let warning = ("node=web01 severity=warning", 1.0);
     let critical = ("node=web02 severity=critical", 2.0);
     driver.evaluate("hot", &[warning]);
-    assert_eq!(driver.told(3), ["tell: hot fires on web01: the value is 1"]);
+    assert_eq!(driver.deliver_as_text(3), ["tell: hot fires on web01: the value is 1"]);
     driver.evaluate("hot", &[warning, critical]);
-    assert_eq!(driver.told(3)[0], "page: hot fires on web02: the value is 2");
+    assert_eq!(driver.deliver_as_text(3)[0], "page: hot fires on web02: the value is 2");
     driver.evaluate("hot", &[warning]);
-    assert_eq!(driver.told(3)[0], "page: hot has recovered on web02: the value is 2");
+    assert_eq!(driver.deliver_as_text(3)[0], "page: hot has recovered on web02: the value is 2");
     driver.change_settings(|settings| settings.routes.clear()).unwrap();
-    assert_eq!(driver.told(8), ["page: hot fires on web01: the value is 1"]);
+    assert_eq!(driver.deliver_as_text(8), ["page: hot fires on web01: the value is 1"]);
 }
 
 #[test]
@@ -156,9 +157,9 @@ fn reminders_go_on_for_an_alert_that_flaps_and_then_stays() {
         with_trigger(hot(|trigger| (trigger.notify.flapping, trigger.notify.repeat) = (3, Some(secs(60)))));
     for value in [9.0, 1.0, 9.0] {
         driver.push_instances(&[("web01", "/a", value)]);
-        driver.told(3);
+        driver.deliver_as_text(3);
     }
-    assert!(driver.told(70)[0].starts_with("tell: hot still fires on web01"));
+    assert!(driver.deliver_as_text(70)[0].starts_with("tell: hot still fires on web01"));
 }
 
 /// At this level `apply` finds some troubles, so a test needs no planner.
@@ -174,10 +175,10 @@ fn the_receivers_of_a_trigger_hear_that_its_expression_fails_and_works_again() {
     let mut driver = before_plans(expression(|trigger| trigger.notify = to(&["tell"])));
     driver.fail_evaluation("hot");
     let why = "trigger hot finds no alerts, because its expression fails: two series match";
-    assert_eq!(driver.told(30), [format!("tell: rscaler.rule-fails fires: {why}")]);
+    assert_eq!(driver.deliver_as_text(30), [format!("tell: rscaler.rule-fails fires: {why}")]);
     driver.restart();
     driver.evaluate("hot", &[]);
-    assert_eq!(driver.told(20), [format!("tell: rscaler.rule-fails has recovered: {why}")]);
+    assert_eq!(driver.deliver_as_text(20), [format!("tell: rscaler.rule-fails has recovered: {why}")]);
     assert_eq!(driver.refused("rscaler.rule-fails", hot(|_| ())).fields[0].pointer, "/name");
 }
 
@@ -188,10 +189,11 @@ fn the_others_hear_of_a_receiver_that_has_given_up() {
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.pass(1000);
     driver.carry_out(1, EndingResult::Refused);
-    let told = driver.told(20);
+    let messages = driver.deliver_as_text(20);
     assert!(
-        told.len() == 1 && told[0].starts_with("page: rscaler.receiver-fails fires: messages to tell"),
-        "{told:?}"
+        messages.len() == 1
+            && messages[0].starts_with("page: rscaler.receiver-fails fires: messages to tell"),
+        "{messages:?}"
     );
 }
 
@@ -200,8 +202,11 @@ fn a_lost_peer_a_filling_disk_and_a_missing_backup_are_reported() {
     let mut driver = at_level(level::PLANS - 1, 3);
     driver.change_settings(|settings| settings.notify = vec![name("tell")]).unwrap();
     driver.alive.remove(&PeerId(3));
-    let told = driver.told(200);
-    assert!(told.len() == 1 && told[0].contains("peer peer3 does not answer; 2 of 3 peers work"), "{told:?}");
+    let messages = driver.deliver_as_text(200);
+    assert!(
+        messages.len() == 1 && messages[0].contains("peer peer3 does not answer; 2 of 3 peers work"),
+        "{messages:?}"
+    );
     for (seconds_left, expected) in [
         (86_400, "fires: the disk of peer peer1 will be full in about 24 hours"),
         (u32::MAX, "has recovered"),
@@ -209,11 +214,11 @@ fn a_lost_peer_a_filling_disk_and_a_missing_backup_are_reported() {
         driver
             .apply(Command::RecordActivity(Activity::DiskFilling { peer: PeerId(1), seconds_left }))
             .unwrap();
-        assert!(driver.told(20)[0].contains(expected));
+        assert!(driver.deliver_as_text(20)[0].contains(expected));
     }
     let Spec::BackupPlan(mut plan) = backup_plan("/a") else { unreachable!() };
     plan.times = Times::Every(secs(3600));
     driver.put("hourly", Spec::BackupPlan(plan));
     driver.pass(3 * 3_600_000 + 890_000);
-    assert!(driver.told(40)[0].contains("plan hourly has made no backup for 3 hours"));
+    assert!(driver.deliver_as_text(40)[0].contains("plan hourly has made no backup for 3 hours"));
 }

@@ -45,8 +45,8 @@ fn one_bad_document_changes_nothing_and_all_errors_are_reported() {
         ])
         .unwrap_err();
     assert_eq!(refused.kind, RejectionKind::Invalid);
-    let told: Vec<_> = refused.fields.iter().map(|f| (f.document, f.pointer.as_str())).collect();
-    assert_eq!(told, [(1, "/cluster"), (2, "/ssh_profile")]);
+    let fields: Vec<_> = refused.fields.iter().map(|f| (f.document, f.pointer.as_str())).collect();
+    assert_eq!(fields, [(1, "/cluster"), (2, "/ssh_profile")]);
     assert!(refused.message.contains("node `db01`") && refused.message.contains("1 more"), "{refused}");
     assert_eq!(driver.state.digest(), digest);
 }

@@ -494,9 +494,9 @@ mod tests {
     fn what_a_peer_acknowledged_is_known_until_it_is_removed() {
         let mut driver = begun();
         let at = |term, index| LogPosition { term, index };
-        for (told, known) in [(at(2, 20), at(2, 20)), (at(2, 10), at(2, 20)), (at(3, 15), at(3, 15))] {
-            let told = vec![(PeerId(3), told), (PeerId(9), told)];
-            driver.apply(Command::RecordAcknowledged(told)).unwrap();
+        for (reported, known) in [(at(2, 20), at(2, 20)), (at(2, 10), at(2, 20)), (at(3, 15), at(3, 15))] {
+            let reported = vec![(PeerId(3), reported), (PeerId(9), reported)];
+            driver.apply(Command::RecordAcknowledged(reported)).unwrap();
             assert_eq!(driver.state.acknowledged(PeerId(3)), known);
         }
         driver.restart();

@@ -130,9 +130,9 @@ fn a_node_that_is_back_with_another_key_is_an_event_beside_its_absence() {
     assert_eq!(report(None).len(), 0);
     assert_eq!(report(Some((FailureKind::Unreachable, "gone"))).len(), 1);
     assert_eq!(report(Some((FailureKind::Unreachable, "still gone"))).len(), 1);
-    let told = report(Some((FailureKind::HostKey, "its key has changed")));
-    assert_eq!(told.len(), 2);
-    assert!(told[1].contains("its key has changed"), "{told:?}");
+    let events = report(Some((FailureKind::HostKey, "its key has changed")));
+    assert_eq!(events.len(), 2);
+    assert!(events[1].contains("its key has changed"), "{events:?}");
     assert_eq!(report(Some((FailureKind::HostKey, "its key has changed"))).len(), 2);
     assert_eq!(report(None).last().unwrap(), "node `web01` is collected again");
 }
@@ -336,8 +336,8 @@ fn a_restored_control_plane_does_not_run_again_what_was_going_on() {
         assert_eq!(run.state, RunState::Cancelled);
         assert!(run.reason.as_ref().unwrap().contains("when the backup was made"), "{run:?}");
     }
-    let told = driver.state.events_before(None).next().unwrap();
-    assert_eq!(told.at, founder(1).joined, "it is restored now, not when the backup was made");
+    let event = driver.state.events_before(None).next().unwrap();
+    assert_eq!(event.at, founder(1).joined, "it is restored now, not when the backup was made");
     assert!(driver.state.clock().wall >= founder(1).joined, "and so is what comes next");
 }
 
@@ -349,8 +349,8 @@ fn a_survivor_records_that_it_goes_on_alone_at_the_time_of_that() {
     for peer in [2, 3] {
         driver.apply(Command::RemovePeer(PeerId(peer))).unwrap();
     }
-    let told: Vec<Timestamp> = driver.state.events_before(None).take(3).map(|event| event.at).collect();
-    assert_eq!(told, [now; 3]);
+    let times: Vec<Timestamp> = driver.state.events_before(None).take(3).map(|event| event.at).collect();
+    assert_eq!(times, [now; 3]);
 }
 
 #[test]

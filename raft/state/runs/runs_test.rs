@@ -64,8 +64,8 @@ fn a_step_acts_on_the_nodes_that_it_names_once_each() {
     let tasks = driver.state.run(run).unwrap().steps[0].tasks.iter();
     let nodes: Vec<_> = tasks.map(|task| driver.task(task.0).node.clone().unwrap().to_string()).collect();
     assert_eq!(nodes, ["web02", "web03", "web05", "web06"]);
-    let told = driver.events(|kind| matches!(kind, EventKind::RunStarted(_)));
-    assert_eq!(told, ["run 1 started on nodes `web05`, `web02`, `web05` and 2 more: `tidy` (true)"]);
+    let events = driver.events(|kind| matches!(kind, EventKind::RunStarted(_)));
+    assert_eq!(events, ["run 1 started on nodes `web05`, `web02`, `web05` and 2 more: `tidy` (true)"]);
     for names in [Vec::new(), vec![name("web01"); Target::NODES_MAX + 1]] {
         let refused = driver.start_as(&Actor::System, nowhere.clone(), these(names)).unwrap_err();
         assert_eq!(refused.message, "a step names 1 to 1000 nodes");
@@ -79,9 +79,9 @@ fn the_event_of_a_run_says_what_runs_and_where() {
     let there = |node| step(Target::Named(name(node)), OnFailure::Stop);
     driver.start(on_web(), vec![there("web01"), there("web01")]);
     driver.start(on_web(), vec![there("web01"), there("web02"), there("web01"), there("web01")]);
-    let told = driver.events(|kind| matches!(kind, EventKind::RunStarted(_)));
+    let events = driver.events(|kind| matches!(kind, EventKind::RunStarted(_)));
     assert_eq!(
-        told,
+        events,
         [
             "run 1 started on cluster `web`: `true`",
             "run 2 started on node `web01`: `tidy` (true), `tidy` (true)",
@@ -556,8 +556,8 @@ fn who_runs_much_never_pushes_out_what_others_did() {
         let task = driver.state.tasks_of(run)[0];
         assert_eq!(driver.state.output(task, 0).count(), 10);
     }
-    let told = driver.events(|kind| matches!(kind, EventKind::RunStarted(_)));
-    assert!(told.iter().any(|told| told.contains("uptime")));
+    let events = driver.events(|kind| matches!(kind, EventKind::RunStarted(_)));
+    assert!(events.iter().any(|event| event.contains("uptime")));
 }
 
 #[test]

@@ -146,8 +146,8 @@ fn deleted_samples_go_in_parts_and_are_not_taken_for_silence() {
     driver.restart();
     settle(&mut driver);
     assert_eq!((graph(&driver, "web"), driver.state.former_node_count()), (Vec::new(), 0));
-    let told = driver.events(|kind| *kind == EventKind::SamplesDeleted);
-    assert_eq!(told, ["the samples of counter `load1` were deleted (40 series)"]);
+    let events = driver.events(|kind| *kind == EventKind::SamplesDeleted);
+    assert_eq!(events, ["the samples of counter `load1` were deleted (40 series)"]);
     driver.until(65);
     assert_eq!(fired(&driver), 0);
     driver.until(80);

@@ -545,11 +545,11 @@ mod tests {
         assert_eq!(push(&mut driver, 0), Ok(Reply::Samples { accepted: 2, dropped: 1, full }));
         assert_eq!(push(&mut driver, 10), Ok(Reply::Samples { accepted: 2, dropped: 1, full }), "they go on");
         let now = driver.state.clock().wall;
-        let told = |node_name: &str| {
+        let limits_reached_by = |node_name: &str| {
             let check = driver.state.checks_of(&name(node_name)).next().map(|(_, check)| Arc::clone(check));
             check.map(|check| [now, now + secs(601)].map(|at| check.full_at(at)))
         };
-        assert_eq!((told("web01"), told("web03")), (None, Some([full, None])));
+        assert_eq!((limits_reached_by("web01"), limits_reached_by("web03")), (None, Some([full, None])));
         driver.restart();
         let troubled = driver.state.troubled_checks_after(None, None).map(|((node, _), _)| node.clone());
         assert_eq!(troubled.collect::<Vec<_>>(), [name("web03")]);

@@ -83,9 +83,9 @@ pub(crate) fn describe(driver: &Driver, (task, what, node): &(u64, String, Strin
         .into_values()
         .map(|argument| if let Argument::Text(text) = argument { text } else { String::new() });
     let context = driver.state.context_of(task).into_iter();
-    let told = context
+    let variables = context
         .filter(|(name, _)| node == "lb" && matches!(*name, "RSCALER_MEMBERS" | "RSCALER_MACHINE_ADDRESS"));
-    let parts = values.chain(told.map(|(_, value)| format!("[{}]", value.replace('\n', ", "))));
+    let parts = values.chain(variables.map(|(_, value)| format!("[{}]", value.replace('\n', ", "))));
     [format!("{node}: {what}")].into_iter().chain(parts).collect::<Vec<_>>().join(" ")
 }
 

@@ -119,8 +119,8 @@ impl Driver {
         all
     }
 
-    /// The same, each as `receiver: title: details`.
-    pub fn told(&mut self, seconds: u64) -> Vec<String> {
+    /// Delivers messages like [`Self::deliver`], and returns each as `receiver: title: details`.
+    pub fn deliver_as_text(&mut self, seconds: u64) -> Vec<String> {
         let text = |(to, message, _): (Name, Arc<Notification>, _)| {
             let details: Vec<_> = message.details.iter().map(|detail| detail.text.as_str()).collect();
             format!("{to}: {}: {}", message.title(), details.join(" | "))

@@ -76,9 +76,9 @@ fn a_trigger_gives_up_notifies_a_person_and_repairs_again_after_the_period() {
         };
         assert_eq!([0; 3].map(|_| round(&mut driver, "web01").len()), [1, 1, 0]);
         assert_eq!(round(&mut driver, "web02"), of_other);
-        let told = driver.told(30);
+        let messages = driver.deliver_as_text(30);
         let said = "tell: hot has stopped its repairs, and needs a person: load1 is 9, > 4; it has given up after 2 runs within 10 minutes";
-        assert!(told.iter().any(|message| message.starts_with(said)), "{told:?}");
+        assert!(messages.iter().any(|message| message.starts_with(said)), "{messages:?}");
         driver.pass(600_000);
         assert_eq!(repair(&mut driver), NONE, "the alert was left to a person");
         assert_eq!(round(&mut driver, "web01"), ["web01"]);
@@ -120,7 +120,7 @@ fn an_approval_is_announced_and_one_that_comes_after_the_recovery_can_start_noth
     let mut driver = driver(vec![asks], None, None);
     load(&mut driver, &["web01"], 9.0);
     let expected = "tell: A run of trigger hot waits for approval: load1 is 9, > 4. Approve `tidy` within 60 minutes: `rscaler runs approve 1`";
-    assert_eq!(driver.told(15).last().unwrap(), expected);
+    assert_eq!(driver.deliver_as_text(15).last().unwrap(), expected);
     load(&mut driver, &["web01"], 1.0);
     driver.apply(Command::DecideStep { run: RunId(1), step: 0, approved: true }).unwrap();
     assert_eq!(repair(&mut driver), NONE);
@@ -138,7 +138,7 @@ fn the_receivers_of_a_job_hear_of_an_approval_if_its_trigger_names_none() {
         trigger(|trigger| (trigger.per, trigger.steps, trigger.job) = (Per::Node, Vec::new(), job)),
     );
     load(&mut driver, &["web01"], 9.0);
-    assert!(driver.told(15).concat().starts_with("tell: A run of trigger hot waits for approval"));
+    assert!(driver.deliver_as_text(15).concat().starts_with("tell: A run of trigger hot waits for approval"));
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn a_run_that_has_done_nothing_neither_holds_up_others_nor_counts() {
     let mut asking = driver(vec![asks], Some(1), None);
     load(&mut asking, &["web01", "web02"], 9.0);
     load(&mut asking, &["web01"], 1.0);
-    assert!(asking.told(15).last().unwrap().contains(" | "), "web02 asks, too");
+    assert!(asking.deliver_as_text(15).last().unwrap().contains(" | "), "web02 asks, too");
 
     let give_up = Some(GiveUp { after: 1, within: secs(600), is_per_node: true });
     let mut driver = driver(vec![on_node("singly")], None, give_up);
@@ -191,7 +191,7 @@ fn a_second_alert_of_a_host_does_not_claim_the_run_of_the_first() {
     let mut driver = driver(vec![on_node("tidy")], None, None);
     driver.pass(1000);
     driver.push_instances(&[("web01", "/a", 9.0)]);
-    driver.told(3);
+    driver.deliver_as_text(3);
     driver.push_instances(&[("web01", "/b", 9.0)]);
     let (_, message, _) = driver.deliver(3).remove(0);
     assert_eq!([message.details[0].run, message.details[1].run], [None, Some(RunId(1))]);

@@ -209,8 +209,8 @@ fn a_window_is_not_mistaken_for_a_cordon_or_a_drain_because_of_its_name() {
         let mut driver = driver();
         driver.put(called, only(WindowPart::Steps, hot(), 100));
         load(&mut driver, "web01", 5.0);
-        let told = driver.told(5).concat();
-        assert!(told.contains(&format!("maintenance window `{called}` holds back")), "{told}");
+        let messages = driver.deliver_as_text(5).concat();
+        assert!(messages.contains(&format!("maintenance window `{called}` holds back")), "{messages}");
         let report = hold_of_hot(&driver);
         assert_eq!(report.hold, TriggerHold::Window(name(called)));
         assert_eq!(report.until, Some(Timestamp((BEGIN + 100) * 1000)));

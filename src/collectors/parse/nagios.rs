@@ -83,13 +83,13 @@ fn items(line: &str, readings: &mut Readings) {
     let mut rest = line.trim_start();
     while !rest.is_empty() {
         let after = match item(rest) {
-            Ok((Item { label, value, doubt }, after)) => {
+            Ok((Item { label, value, warning }, after)) => {
                 if let Some(value) = value {
                     readings.push(Some(&label), value);
                 }
-                if let Some(doubt) = doubt {
+                if let Some(warning) = warning {
                     let item = &rest[..rest.len() - after.len()];
-                    readings.warn(|| format!("{doubt}: \"{}\"", excerpt(item.as_bytes())));
+                    readings.warn(|| format!("{warning}: \"{}\"", excerpt(item.as_bytes())));
                 }
                 after
             }
@@ -108,7 +108,7 @@ struct Item<'a> {
     /// The value is `None` if the plugin printed `U` for unknown.
     value: Option<f64>,
     /// Why the value may not be what the plugin meant.
-    doubt: Option<&'static str>,
+    warning: Option<&'static str>,
 }
 
 /// Reads an item at the start of `text`. Returns it and the rest of the text.
@@ -131,7 +131,7 @@ fn item(text: &str) -> Result<(Item<'_>, &str), &'static str> {
     let joined =
         thresholds.contains('=').then_some("only the first item is read, because no space follows it");
     if quantity == "U" {
-        return Ok((Item { label, value: None, doubt: joined }, after));
+        return Ok((Item { label, value: None, warning: joined }, after));
     }
     // A unit begins with a letter or a sign that is not part of a number. An `e` belongs to the number if it
     // begins an exponent.
@@ -144,7 +144,7 @@ fn item(text: &str) -> Result<(Item<'_>, &str), &'static str> {
     if number == fields && continues_value(after) {
         return Err("the value has a space in it");
     }
-    let (scaled, doubt) = match units::read(unit) {
+    let (scaled, warning) = match units::read(unit) {
         Unit::Times(factor) => (value * factor, joined),
         Unit::Unknown => (value, Some("the unit is not known, so the value is stored as printed")),
         Unit::Ambiguous => return Err("the unit is ambiguous; write it like KB, MB, Mbit, s or min"),
@@ -153,7 +153,7 @@ fn item(text: &str) -> Result<(Item<'_>, &str), &'static str> {
     if !scaled.is_finite() {
         return Err("the value is out of range");
     }
-    Ok((Item { label, value: Some(scaled), doubt }, after))
+    Ok((Item { label, value: Some(scaled), warning }, after))
 }
 
 /// Whether the text after a bare number belongs to it, as in `1 000` and `2048 kB`.

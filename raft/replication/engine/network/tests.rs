@@ -323,9 +323,9 @@ async fn a_peer_that_lacks_what_it_acknowledged_is_refused_and_notified() {
         let dialer = Dialer::new(tls, 1, Handle::current(), CancellationToken::new());
         let answer = one.link(&dialer, 1).call(GROUP, &Ping {}, soon()).await;
         assert_eq!(answer.is_err(), refused, "its log ends at {last}: {answer:?}");
-        let told = dialer.forgot().borrow().clone();
-        assert_eq!(told.is_some(), refused);
-        assert!(told.is_none_or(|why| why.contains("has acknowledged entry 10 of term 1")));
+        let reason = dialer.forgot().borrow().clone();
+        assert_eq!(reason.is_some(), refused);
+        assert!(reason.is_none_or(|why| why.contains("has acknowledged entry 10 of term 1")));
     }
 }
 

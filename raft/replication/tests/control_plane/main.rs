@@ -170,8 +170,8 @@ async fn wait_acknowledged(fleet: &Fleet, number: u64, other: u64, index: u64) {
 async fn stops_for_what_it_forgot(peer: &Peer) {
     let mut stopped = peer.stopped();
     let why = tokio::time::timeout(TIMEOUT, stopped.wait_for(Option::is_some)).await.unwrap().unwrap();
-    let told = matches!(&*why, Some(Stopped::Forgot(why)) if why.contains("rscaler peers remove p"));
-    assert!(told, "{why:?}");
+    let names_the_fix = matches!(&*why, Some(Stopped::Forgot(why)) if why.contains("rscaler peers remove p"));
+    assert!(names_the_fix, "{why:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

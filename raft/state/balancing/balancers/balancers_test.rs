@@ -217,9 +217,9 @@ fn a_balancer_is_updated_again_if_it_may_have_lost_its_list() {
         ("further host", |driver| driver.put("lb3", node("edge")), &["lb3"]),
     ];
     let mut driver = site(vec![on_edge("reload")]);
-    for (case, change, told) in cases {
+    for (case, change, reloaded_hosts) in cases {
         change(&mut driver);
-        let expected: Vec<_> = told.iter().map(|host| format!("{host} reload abc")).collect();
+        let expected: Vec<_> = reloaded_hosts.iter().map(|host| format!("{host} reload abc")).collect();
         assert_eq!(succeed(&mut driver, ""), expected, "{case}");
     }
 }

@@ -148,10 +148,10 @@ fn a_check_depends_on_its_host_unless_somebody_would_hear_nothing() {
         });
         read(&mut driver, "web01", "raid", Some(FailureKind::Unreachable));
         driver.evaluate("host-down", &[("node=web01", 0.0)]);
-        let mut told = titles(&mut driver, 3);
+        let mut messages = titles(&mut driver, 3);
         evaluate_status(&mut driver, &["node=web01 job=raid"]);
-        told.extend(titles(&mut driver, 3));
-        assert_eq!(told, expected);
+        messages.extend(titles(&mut driver, 3));
+        assert_eq!(messages, expected);
     }
 }
 
@@ -358,11 +358,11 @@ fn a_jump_host_without_readings_is_known_by_the_errors_of_the_hosts_behind_it() 
         }
         fail_at(&mut driver, "web01", address);
         driver.evaluate("host-down", &ALL_DOWN[1..2]);
-        let mut told = titles(&mut driver, seconds_between);
+        let mut messages = titles(&mut driver, seconds_between);
         fail_at(&mut driver, "web02", address);
         driver.evaluate("host-down", &ALL_DOWN[1..]);
-        told.extend(titles(&mut driver, 7));
-        assert_eq!(told.len(), pages, "{what}: {told:?}");
+        messages.extend(titles(&mut driver, 7));
+        assert_eq!(messages.len(), pages, "{what}: {messages:?}");
     }
 }
 
@@ -440,12 +440,12 @@ fn a_built_in_alert_repeats_by_the_setting_and_does_not_recover_by_the_deletion_
         driver.apply(Command::Evaluated(vec![evaluation.clone()])).unwrap();
         driver.pass(wait);
     }
-    let mut told = driver.deliver(100);
+    let mut messages = driver.deliver(100);
     driver.configure(vec![delete(Kind::Counter, "raid")]).unwrap();
     evaluation.absent = evaluation.present.drain(..).map(|(id, _)| id).collect();
     driver.apply(Command::Evaluated(vec![evaluation])).unwrap();
-    told.extend(driver.deliver(60));
-    let occasions = Vec::from_iter(told.iter().map(|(_, message, _)| message.occasion));
+    messages.extend(driver.deliver(60));
+    let occasions = Vec::from_iter(messages.iter().map(|(_, message, _)| message.occasion));
     assert_eq!(occasions, [Occasion::Change, Occasion::Repeat, Occasion::Unwatched]);
 }
 

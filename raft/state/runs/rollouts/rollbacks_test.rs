@@ -43,7 +43,7 @@ fn approve(driver: &mut Driver, run: RunId) {
     driver.apply(Command::DecideStep { run, step, approved: true }).unwrap();
 }
 
-fn doubt(driver: &Driver, host: &str) -> Option<Unconfirmed> {
+fn unconfirmed(driver: &Driver, host: &str) -> Option<Unconfirmed> {
     releases::unconfirmed(&driver.state, &name(host), &name("release"))
 }
 
@@ -101,7 +101,7 @@ fn a_rollback_and_the_hosts_after_it_get_the_recorded_file() {
         driver.put("n", node("web"));
         assert_eq!(file_on(&mut driver, "n"), "good");
         finish(&mut driver);
-        assert_eq!([doubt(&driver, "a"), doubt(&driver, "n")], [None, None]);
+        assert_eq!([unconfirmed(&driver, "a"), unconfirmed(&driver, "n")], [None, None]);
     }
 }
 
@@ -112,7 +112,7 @@ fn without_a_rollback_a_new_host_gets_todays_file_and_is_unconfirmed() {
     driver.put("n", node("web"));
     assert_eq!(file_on(&mut driver, "n"), "edited");
     finish(&mut driver);
-    assert!(matches!(doubt(&driver, "n"), Some(Unconfirmed::OtherInput(_))));
+    assert!(matches!(unconfirmed(&driver, "n"), Some(Unconfirmed::OtherInput(_))));
     assert_eq!(members(&driver), ["a", "n"]);
 }
 
@@ -147,7 +147,7 @@ fn records_stay_within_their_budget_and_a_rollback_without_one_is_unconfirmed() 
     let run = roll_back(&mut driver);
     let (task, ..) = open(&driver).remove(0);
     driver.carry_out(task, EndingResult::Succeeded);
-    assert_eq!(doubt(&driver, "a"), Some(Unconfirmed::OtherInput(run)));
+    assert_eq!(unconfirmed(&driver, "a"), Some(Unconfirmed::OtherInput(run)));
     assert_eq!(driver.state.run(run).unwrap().unconfirmed, [name("a")]);
 }
 
@@ -206,7 +206,7 @@ fn a_rollback_uses_the_recorded_result_unless_the_step_makes_it_anew() {
         assert_eq!(look_up(&mut driver, "a", "2"), expected);
         driver.put("n", node("web"));
         assert_eq!(look_up(&mut driver, "n", "2"), expected);
-        assert_eq!([doubt(&driver, "a"), doubt(&driver, "n")], [None, None]);
+        assert_eq!([unconfirmed(&driver, "a"), unconfirmed(&driver, "n")], [None, None]);
     }
 }
 
@@ -220,7 +220,7 @@ fn a_step_that_installs_and_reports_another_version_leaves_its_host_unconfirmed(
     for (printed, is_confirmed) in [("8", false), ("7", true)] {
         roll_back(&mut driver);
         look_up(&mut driver, "a", printed);
-        assert_eq!(doubt(&driver, "a").is_none(), is_confirmed);
+        assert_eq!(unconfirmed(&driver, "a").is_none(), is_confirmed);
     }
 }
 
@@ -237,8 +237,8 @@ fn a_skipped_step_leaves_its_host_unconfirmed_until_the_job_says_what_to_do() {
         edit_release(&mut driver, |job| job.steps[1].options.on_rollback = statement);
         let run = roll_back(&mut driver);
         assert_eq!(only(&finish(&mut driver), "migrate").len(), usize::from(runs));
-        assert_eq!(doubt(&driver, "c"), (!is_confirmed).then_some(Unconfirmed::SkippedStep(run)));
-        assert_eq!(doubt(&driver, "a"), None);
+        assert_eq!(unconfirmed(&driver, "c"), (!is_confirmed).then_some(Unconfirmed::SkippedStep(run)));
+        assert_eq!(unconfirmed(&driver, "a"), None);
     }
 }
 
@@ -264,7 +264,7 @@ fn the_target_is_chosen_by_what_the_hosts_have() {
     release(&mut driver, "2");
     edit_release(&mut driver, |job| job.steps[0].options.approval = APPROVAL);
     let run = start_release(&mut driver, "3");
-    assert_eq!((target(&driver), doubt(&driver, "a")), (Ok(1), None));
+    assert_eq!((target(&driver), unconfirmed(&driver, "a")), (Ok(1), None));
     approve(&mut driver, run);
     work_except(&mut driver, "b: install");
     assert_eq!(target(&driver), Ok(2));
