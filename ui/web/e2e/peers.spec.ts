@@ -53,13 +53,13 @@ test("a peer joins as the page says, votes, leads, steps back and is removed", a
   await page.getByRole("button", { name: "Let a peer join" }).click();
   await page.getByRole("menuitem", { name: "As a learner" }).click();
   const shown = page.getByRole("dialog").locator("pre");
-  const told = (await shown.first().textContent()) ?? "";
+  const text = (await shown.first().textContent()) ?? "";
   const token = (await shown.last().textContent()) ?? "";
   await accessible(page);
   await shot(page, "join");
   await page.keyboard.press("Escape");
   const dir = mkdtempSync(join(tmpdir(), "rscaler-"));
-  const words = told
+  const words = text
     .replace("/var/lib/rscaler", join(dir, "data"))
     .replace("HOST:7700", `127.0.0.1:${await freePort()}`)
     .replace("HOST:7701", `127.0.0.1:${await freePort()}`)

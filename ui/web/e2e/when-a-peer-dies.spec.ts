@@ -25,14 +25,14 @@ test("when its peer is killed a page goes on at another, and nobody is logged ou
   process.kill(plan.peers[0]?.pid ?? 0, "SIGKILL");
   const began = Date.now();
   await expect(page.getByRole("alert")).toContainText(/p1 has not responded for \d+ s/);
-  const told = Date.now() - began;
+  const reportedAfter = Date.now() - began;
   await page.unrouteAll({ behavior: "wait" });
   await expect.poll(() => new URL(page.url()).origin, { timeout: 30_000 }).not.toBe(peer(0));
   await expect(page.getByRole("heading", { name: "load", exact: true })).toBeVisible();
   expect(page.url()).toContain(GRAPH);
   await expect(page.locator(".legend button")).toHaveCount(3);
   process.stdout.write(
-    `the peer's death was told after ${told} ms, and the page went on after ${Date.now() - began} ms\n`,
+    `the peer's death was reported after ${reportedAfter} ms, and the page went on after ${Date.now() - began} ms\n`,
   );
   await expect(page.getByRole("button", { name: /otto/ })).toBeVisible();
   await expect.poll(() => new URL(stranger.url()).hostname, { timeout: 30_000 }).toBe("127.0.0.1");

@@ -152,11 +152,11 @@ export function saturationText(rules: readonly Rule[] | undefined, wants: readon
 
 /** What each rule wanted when a decision was made. */
 export function inputsText(inputs: Schemas["RuleWant"][]): string {
-  const told = inputs.map((input) => {
+  const sentences = inputs.map((input) => {
     const verb = typeof input.advice === "number" ? "advised" : input.no_data ? "had" : "wanted";
     return `the rule “${input.rule}” ${verb} ${wantText(input).replace(" (advice)", "")}`;
   });
-  return told.join(", and ");
+  return sentences.join(", and ");
 }
 
 /** The first of the coming hours in which the most hosts are expected. */
@@ -191,14 +191,14 @@ function wantedAboveMax({ rules = [], max }: Scaling): number | null {
 }
 
 /** How long a new machine may wait before that is trouble: for the provider to make it, and for anything later, such as its boot. */
-const PATIENCE_MS = { unmade: 30_000, made: 180_000 };
+const WAIT_MAX_MS = { unmade: 30_000, made: 180_000 };
 
 /** Such as `cannot add 2 hosts: no host of the pool is free`; `null` unless new machines have waited for too long. */
 function blockedText({ machines = [] }: Scaling, now: number): string | null {
   const reasons = machines.flatMap(({ stage, instance, waiting, readable_wait }) => {
     const isNew = stage !== "in-service" && stage !== "leaving";
-    const patience = PATIENCE_MS[instance ? "made" : "unmade"];
-    return isNew && waiting && now - Date.parse(waiting.since) >= patience ? [readable_wait ?? waiting.reason] : [];
+    const waitMax = WAIT_MAX_MS[instance ? "made" : "unmade"];
+    return isNew && waiting && now - Date.parse(waiting.since) >= waitMax ? [readable_wait ?? waiting.reason] : [];
   });
   const [first] = reasons;
   return first ? `cannot add ${plural(reasons.length, "host")}: ${first.replace(/\.$/, "")}` : null;

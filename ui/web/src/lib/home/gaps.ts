@@ -8,7 +8,7 @@ import { usesDefault } from "../receivers/users";
 import { watchPath } from "../setup/paths";
 import { agoText } from "../time";
 import { watchesHost } from "../triggers/clusters";
-import { hasSteps } from "../triggers/form/brakes";
+import { hasSteps } from "../triggers/form/rateLimits";
 
 export interface Gap {
   text: string;

@@ -22,11 +22,11 @@ export interface KnownTriggers {
 
 const EXPRESSION = "its expression";
 
-/** Triggers with series in this state. Series for which `isTold` is true are listed for another reason already. */
+/** Triggers with series in this state. Series for which `isAlreadyListed` is true are listed for another reason already. */
 export function inState(
   known: KnownTriggers,
   state: "pending" | "no-data",
-  isTold: (subject: Subject, trigger: string) => boolean,
+  isAlreadyListed: (subject: Subject, trigger: string) => boolean,
 ): Concern[] {
   const { states, triggers, windows, nodes = [], units, now } = known;
   // Whoever holds back only the steps still wants to be told.
@@ -36,7 +36,7 @@ export function inState(
     const watched = trigger ? countersOf(trigger).join(" or ") || EXPRESSION : "";
     const byWindow = new Map<string | undefined, Subject[]>();
     for (const subject of one.enabled ? subjectsOf(one) : []) {
-      if (subject.state === state && !isTold(subject, one.trigger)) {
+      if (subject.state === state && !isAlreadyListed(subject, one.trigger)) {
         const muted = mutes(quiet, trigger?.cluster, subject.node, now, { trigger: one.trigger, nodes })?.name;
         const same = byWindow.get(muted) ?? [];
         same.push(subject);

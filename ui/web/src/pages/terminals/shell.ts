@@ -9,8 +9,8 @@ async function refusal(url: string): Promise<string> {
   const { pathname, search } = new URL(url);
   const error = await send("GET", pathname + search).catch((error: unknown) => error);
   // 400 and 426 are about this second request, which is not for a web socket.
-  const isTold = error instanceof ApiError && ![400, 426].includes(error.status);
-  return isTold ? problemText(error) : "The peer did not open a terminal.";
+  const hasReason = error instanceof ApiError && ![400, 426].includes(error.status);
+  return hasReason ? problemText(error) : "The peer did not open a terminal.";
 }
 
 /**

@@ -48,7 +48,7 @@ export function Condition({ trigger }: { trigger: Trigger }) {
 export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[] }) {
   const { steps = [] } = trigger;
   const evidence = steps.filter((step) => step.evidence);
-  const brakes = brakesText(trigger);
+  const rateLimits = rateLimitsText(trigger);
   return (
     <dl className="facts card pad">
       {evidence.length > 0 && (
@@ -77,25 +77,25 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
       <dd>
         <Receivers trigger={trigger} /> <Held of={trigger} windows={windows} part="messages" text="no notifications" />
       </dd>
-      {brakes && (
+      {rateLimits && (
         <>
           <dt>Rate limits</dt>
-          <dd>{brakes}</dd>
+          <dd>{rateLimits}</dd>
         </>
       )}
     </dl>
   );
 }
 
-function brakesText({ at_once, give_up, cooldown }: Trigger): string {
+function rateLimitsText({ at_once, give_up, cooldown }: Trigger): string {
   const pause = parseSpan(cooldown ?? "0s") ?? 0;
-  const brakes = [
+  const rateLimits = [
     pause > 0 && `a cooldown of ${spanText(pause)}`,
     at_once && `${plural(at_once, "run")} at a time`,
     give_up &&
       `gives up after ${plural(give_up.after, "run")}${give_up.per_node ? " on a host" : ""} within ${spanText(parseSpan(give_up.within) ?? 0)}`,
   ];
-  return brakes.filter(Boolean).join(" · ");
+  return rateLimits.filter(Boolean).join(" · ");
 }
 
 function Held({ of, windows, part, text }: { of: Trigger; windows: Window[]; part: Window["only"]; text: string }) {

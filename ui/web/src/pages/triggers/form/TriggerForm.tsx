@@ -8,16 +8,16 @@ import { NotifyInput } from "../../../components/receivers/NotifyInput";
 import { labelOf, stepFieldsIn } from "../../../lib/forms/fieldNames";
 import { valueAt } from "../../../lib/forms/pointer";
 import { ALL_CLUSTERS } from "../../../lib/triggers/clusters";
-import { hasRepair, hasSteps, withBrakes } from "../../../lib/triggers/form/brakes";
 import { fitsForm } from "../../../lib/triggers/form/conditions";
 import { isDescriptionBehind } from "../../../lib/triggers/form/description";
+import { hasRepair, hasSteps, withRateLimits } from "../../../lib/triggers/form/rateLimits";
 import { isUnusual } from "../../../lib/triggers/form/unusual";
 import { ObjectForm } from "../../admin/edit/ObjectForm";
 import { Work } from "../../schedules/form/Work";
-import { Brakes } from "./Brakes";
 import { ConditionInput } from "./ConditionInput";
 import { ExpressionInput } from "./ExpressionInput";
 import { Preview } from "./Preview";
+import { RateLimits } from "./RateLimits";
 import { StepNotes } from "./StepNotes";
 import { WhileDown } from "./WhileDown";
 import "./TriggerForm.css";
@@ -54,7 +54,7 @@ export function TriggerForm({ form }: Props) {
     error: errorAt(`/${path.join("/")}`),
     onChange: (event: { currentTarget: { value: string } }) => set(path, event.currentTarget.value || undefined),
   });
-  const changeSteps = (next: typeof value) => form.state.onChange(withBrakes(value, next, !edited.saved));
+  const changeSteps = (next: typeof value) => form.state.onChange(withRateLimits(value, next, !edited.saved));
   return (
     <div className="trigger-form">
       <ObjectForm edited={edited} form={form}>
@@ -101,7 +101,7 @@ export function TriggerForm({ form }: Props) {
             hasFiringHost={!isUnusual(value, "aggregate")}
           />
           <StepNotes form={form} />
-          {hasRepair(value) && <Brakes form={form} />}
+          {hasRepair(value) && <RateLimits form={form} />}
         </Fold>
         <Folded form={form} title="Reminders, grouping and escalation" has={(name) => OF_MESSAGES.includes(name)} />
         <Folded

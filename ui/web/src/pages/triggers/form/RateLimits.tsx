@@ -2,11 +2,11 @@ import { Checkbox } from "@mantine/core";
 import type { Schemas } from "../../../api/client";
 import { NumberField } from "../../../components/form/NumberField";
 import { SpanField } from "../../../components/form/SpanField";
-import { GIVE_UP } from "../../../lib/triggers/form/brakes";
+import { GIVE_UP } from "../../../lib/triggers/form/rateLimits";
 import type { TriggerFormState } from "./useTriggerForm";
 
 /** The limits that keep a repair from running on all hosts at once, or for ever. */
-export function Brakes({ form: { value, set, errorAt } }: { form: TriggerFormState }) {
+export function RateLimits({ form: { value, set, errorAt } }: { form: TriggerFormState }) {
   const { at_once, give_up } = value as Partial<Schemas["Trigger"]>;
   return (
     <section className="card pad stack" aria-label="Rate limits">
