@@ -83,8 +83,8 @@ impl ScheduledWork for Clusters {
         }
     }
 
-    fn start_due(&mut self, pass: Pass, tasks: &mut JoinSet<()>) {
-        let now_ms = pass.now.0;
+    fn start_due(&mut self, now: Timestamp, mut tasks: Option<&mut JoinSet<()>>) {
+        let now_ms = now.0;
         for ((_, cluster), scheduled) in
             self.own.iter_mut().filter(|(_, scheduled)| scheduled.due_ms <= now_ms)
         {
@@ -93,7 +93,7 @@ impl ScheduledWork for Clusters {
             scheduled.due_ms = scheduled.cadence.next_due(now_ms);
             if scheduled.last.as_ref().is_some_and(|last| !last.is_finished()) {
                 self.metrics.checks_overrun.inc();
-            } else if pass.may_start {
+            } else if let Some(tasks) = &mut tasks {
                 let reader = Arc::clone(&self.reader);
                 let metrics = Arc::clone(&self.metrics);
                 let job = Arc::clone(&scheduled.job);

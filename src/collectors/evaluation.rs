@@ -43,8 +43,8 @@ pub(super) trait ScheduledWork {
     /// Reads from the state which work belongs to this peer.
     fn replan(&mut self, now: Timestamp);
 
-    /// Spawns the work that is due on `tasks`. It must spawn nothing unless [`Pass::may_start`] is set.
-    fn start_due(&mut self, pass: Pass, tasks: &mut JoinSet<()>);
+    /// Spawns the work that is due on `tasks`. The loop passes `None` unless [`Pass::may_start`] is set, so no kind can start work then.
+    fn start_due(&mut self, now: Timestamp, tasks: Option<&mut JoinSet<()>>);
 
     /// Returns how long the loop sleeps after this pass.
     fn pause(&self, pass: Pass, until_replan: Duration) -> Duration;
@@ -93,7 +93,7 @@ pub(super) async fn run<W: ScheduledWork>(
         }
         let now = clock.now();
         let pass = Pass { now, may_start: lease.session().is_some() && clock.is_shared() };
-        work.start_due(pass, &mut tasks);
+        work.start_due(now, pass.may_start.then_some(&mut tasks));
         pause = Some(work.pause(pass, replan_at.saturating_duration_since(Instant::now())));
     }
 }

@@ -61,9 +61,11 @@ impl ScheduledWork for Policies {
         self.last.retain(|cluster, _| self.planned.contains_key(cluster));
     }
 
-    fn start_due(&mut self, Pass { now, may_start }: Pass, tasks: &mut JoinSet<()>) {
-        for (cluster, expressions) in std::mem::take(&mut self.planned) {
-            if may_start && self.last.get(&cluster).is_none_or(|last| last.is_next_due(&expressions, now)) {
+    fn start_due(&mut self, now: Timestamp, tasks: Option<&mut JoinSet<()>>) {
+        let planned = std::mem::take(&mut self.planned);
+        let Some(tasks) = tasks else { return };
+        for (cluster, expressions) in planned {
+            if self.last.get(&cluster).is_none_or(|last| last.is_next_due(&expressions, now)) {
                 let version = expressions.version;
                 let permits = Arc::clone(&self.query_permits);
                 let task =

@@ -83,11 +83,9 @@ impl ScheduledWork for Rules {
         }
     }
 
-    fn start_due(&mut self, pass: Pass, tasks: &mut JoinSet<()>) {
-        if !pass.may_start {
-            return;
-        }
-        let now_ms = pass.now.0;
+    fn start_due(&mut self, now: Timestamp, tasks: Option<&mut JoinSet<()>>) {
+        let Some(tasks) = tasks else { return };
+        let now_ms = now.0;
         for scheduled in
             self.own.values_mut().filter(|scheduled| scheduled.due_ms.is_none_or(|due| due <= now_ms))
         {
