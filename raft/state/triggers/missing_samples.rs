@@ -12,8 +12,10 @@ use rscaler_series::{KeyRef, Owner};
 const OUTLIVED_MS: i64 = 280_000;
 
 impl State {
-    /// Whether a series without a current sample may still be in trouble. False if its counter or its host was removed, or if a complete
+    /// Whether a series without a current sample may still exist. Returns false if its counter or its host was removed, or if a complete
     /// reading has ended the series.
+    ///
+    /// Both queries and `apply` rely on this rule, so a change of it needs a feature level.
     pub fn is_unmeasured(&self, id: SeriesId) -> bool {
         let Some(key) = self.series.key(id).filter(|key| !key.is_set_aside() && !self.series.is_former(id))
         else {

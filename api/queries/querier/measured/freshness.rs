@@ -10,7 +10,7 @@ use rscaler_promql::{Input, Inputs, Need, StorageError};
 use rscaler_state::State;
 
 use super::recording_rules::TracedInputs;
-use super::{Coverage, PartialReading, SeriesStatus, reach_ms, series_status};
+use super::{Coverage, Measurement, PartialReading, measurement_of, reach_ms};
 use crate::results::locate;
 use crate::select::Selection;
 use crate::{LOOKBACK_MS, Querier, bounds};
@@ -353,17 +353,17 @@ fn freshness_of_source(
     let store = state.series();
     let lookback = Duration::from_millis(if counter.is_labelled() { LOOKBACK_MS.unsigned_abs() } else { 0 });
     let max_age = (counter.interval * INTERVALS).max(lookback);
-    let status = |id, coverage| series_status(state, id, coverage, PartialReading::CountsAsFailed);
+    let status = |id, coverage| measurement_of(state, id, coverage, PartialReading::CountsAsFailed);
     let current_samples = series.iter().filter_map(|id| {
         let last = Timestamp(store.live_at(*id)?);
         let is_current =
-            at.since(last) <= max_age && status(*id, Coverage::Sufficient) == SeriesStatus::Current;
+            at.since(last) <= max_age && status(*id, Coverage::Sufficient) == Measurement::Current;
         is_current.then_some(last)
     });
     if let Some(oldest) = current_samples.min() {
         return Some(Sign::Measured(seen_by(at, oldest, counter.interval)));
     }
-    if series.iter().all(|id| status(*id, Coverage::Insufficient) == SeriesStatus::Ended) {
+    if series.iter().all(|id| status(*id, Coverage::Insufficient) == Measurement::Ended) {
         return last_reading(state, name, place, at).map(Sign::Measured);
     }
     // The source was not measured. It has stopped if its readings keep failing although the host answers.

@@ -1,9 +1,12 @@
 //! Decides whether a series was measured. PromQL can't say that: a result is missing both if its problem is over, and if the reading
 //! has failed.
 //!
-//! [`series_status`] has the rule. A series is *current* if it has the samples that an expression needs, and its target is not down.
+//! [`measurement_of`] has the rule. A series is *current* if it has the samples that an expression needs, and its target is not down.
 //! Otherwise it has *ended* if a successful reading lacks it, or if its host or counter was removed. In all other cases it was *not
 //! measured*, and a missing result proves nothing.
+//!
+//! Whether a series without samples has ended is decided by [`State::is_unmeasured`]. Triggers with `when` ask the same function in
+//! `apply`, so a change of that part needs a feature level.
 //!
 //! Two modules apply the rule to the series that an expression reads:
 //!
@@ -30,7 +33,7 @@ use crate::LOOKBACK_MS;
 
 /// Whether a series was measured.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum SeriesStatus {
+enum Measurement {
     /// An expression can rely on the samples of the series.
     Current,
     /// A successful reading lacks the series, or the series is no longer read.
@@ -56,18 +59,18 @@ enum PartialReading {
 }
 
 /// Says whether a series is current, has ended, or was not measured.
-fn series_status(state: &State, id: SeriesId, coverage: Coverage, partial: PartialReading) -> SeriesStatus {
+fn measurement_of(state: &State, id: SeriesId, coverage: Coverage, partial: PartialReading) -> Measurement {
     // If the target is down, even a recent sample dates from before the outage.
     if coverage == Coverage::Sufficient && !state.is_target_down(id) {
-        return SeriesStatus::Current;
+        return Measurement::Current;
     }
     if !state.is_unmeasured(id) {
-        return SeriesStatus::Ended;
+        return Measurement::Ended;
     }
     if partial == PartialReading::JudgedByPart && partial_readings::has_ended_in_successful_part(state, id) {
-        return SeriesStatus::Ended;
+        return Measurement::Ended;
     }
-    SeriesStatus::NotMeasured
+    Measurement::NotMeasured
 }
 
 /// How far back a selector with this need sees samples.

@@ -9,7 +9,7 @@ use rscaler_promql::{Input, Inputs, Need, Samples, SeriesSet, Storage, StorageEr
 use rscaler_state::State;
 
 use super::recording_rules::TracedInputs;
-use super::{Coverage, PartialReading, SeriesStatus, reach_ms, series_status};
+use super::{Coverage, Measurement, PartialReading, measurement_of, reach_ms};
 use crate::read::{Part, Selected};
 use crate::select::Selection;
 use crate::{Querier, bounds};
@@ -174,10 +174,10 @@ struct Facts {
     delay_ms: i64,
     /// The time of its last sample or marker.
     last_ms: i64,
-    /// Its status if its samples turn out to be sufficient, and if they don't. Both are read in advance, because the samples are
+    /// Whether it was measured if its samples turn out to be sufficient, and if they don't. Both are read in advance, because the samples are
     /// examined for each result while the state is not locked.
-    status_with_samples: SeriesStatus,
-    status_without_samples: SeriesStatus,
+    with_samples: Measurement,
+    without_samples: Measurement,
 }
 
 impl Facts {
@@ -186,19 +186,16 @@ impl Facts {
         let definition = state.counter(&counter)?;
         let interval_ms = definition.interval.as_millis() as i64;
         let delay_ms = interval_ms + definition.timeout.as_millis() as i64 + QUEUED_MS_MAX;
-        Some(Facts {
-            counter,
-            interval_ms,
-            delay_ms,
-            last_ms: state.series().latest(id)?.0,
-            status_with_samples: series_status(state, id, Coverage::Sufficient, PartialReading::JudgedByPart),
-            status_without_samples: series_status(
-                state,
-                id,
-                Coverage::Insufficient,
-                PartialReading::JudgedByPart,
-            ),
-        })
+        let last_ms = state.series().latest(id)?.0;
+        let with_samples = measurement_of(state, id, Coverage::Sufficient, PartialReading::JudgedByPart);
+        let without_samples = match with_samples {
+            Measurement::Current => {
+                measurement_of(state, id, Coverage::Insufficient, PartialReading::JudgedByPart)
+            }
+            // The target is down, so the samples make no difference.
+            Measurement::Ended | Measurement::NotMeasured => with_samples,
+        };
+        Some(Facts { counter, interval_ms, delay_ms, last_ms, with_samples, without_samples })
     }
 }
 
@@ -223,9 +220,8 @@ impl Window<'_> {
         let lacks_samples = self.ends_with_marker()
             || self.has_just_resumed(seen_ms, &sample_times)
             || self.is_range_incomplete(need, seen_ms, &sample_times);
-        let status =
-            if lacks_samples { self.facts.status_without_samples } else { self.facts.status_with_samples };
-        status == SeriesStatus::NotMeasured
+        let status = if lacks_samples { self.facts.without_samples } else { self.facts.with_samples };
+        status == Measurement::NotMeasured
     }
 
     fn marker_times(&self) -> impl DoubleEndedIterator<Item = i64> {
@@ -319,12 +315,8 @@ mod tests {
             interval_ms: 10_000,
             delay_ms: 70_000,
             last_ms: times[times.len() - 1],
-            status_with_samples: SeriesStatus::Current,
-            status_without_samples: if may_be_unmeasured {
-                SeriesStatus::NotMeasured
-            } else {
-                SeriesStatus::Ended
-            },
+            with_samples: Measurement::Current,
+            without_samples: if may_be_unmeasured { Measurement::NotMeasured } else { Measurement::Ended },
         };
         let samples = Samples { times, values, rollups: Vec::new() };
         let window = Window {
