@@ -24,9 +24,12 @@ pub(super) fn message(preset: Option<Preset>, mut message: Message) -> Message {
 }
 
 pub(super) fn text(preset: Option<Preset>, text: &str) -> String {
-    let Some(preset @ (Preset::Slack | Preset::Mattermost | Preset::Teams | Preset::Opsgenie)) = preset
-    else {
-        return text.to_string();
+    // Every preset is listed, so that a new one does not compile until it is decided whether its text needs escaping.
+    let preset = match preset {
+        Some(preset @ (Preset::Slack | Preset::Mattermost | Preset::Teams | Preset::Opsgenie)) => preset,
+        Some(Preset::Pagerduty | Preset::Telegram | Preset::Alertmanager | Preset::Ntfy) | None => {
+            return text.to_string();
+        }
     };
     let is_like_slack = matches!(preset, Preset::Slack | Preset::Mattermost);
     let has_markdown_links = matches!(preset, Preset::Mattermost | Preset::Teams);
