@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
 use super::output::{Allowance, Batch, FIRST_LINGER, LINGER};
-use super::report::{Reporter, Reports, Verdict};
+use super::report::{ReportOutcome, Reporter, Reports};
 use super::{Asker, Executor, OutputSink, Prompts, Work, ending};
 use rscaler_lease::Permit;
 use rscaler_lease::awake;
@@ -106,7 +106,7 @@ impl AttemptRunner {
         }
     }
 
-    async fn report(&self, progress: Progress) -> Verdict {
+    async fn report(&self, progress: Progress) -> ReportOutcome {
         self.reports().send([progress]).await
     }
 
@@ -121,7 +121,7 @@ impl AttemptRunner {
             std::iter::from_fn(|| output.and_then(OutputSink::take)).map(|batch| self.output_of(batch));
         let all = rest.chain([Progress::Finished(ending)]);
         let verdict = self.reports().send(all).await;
-        if verdict != Verdict::Taken {
+        if verdict != ReportOutcome::Taken {
             debug!(?verdict, "the ending does not count");
         }
     }
@@ -146,7 +146,7 @@ impl AttemptRunner {
         }
         let _slot = slot;
         let verdict = self.report(Progress::Started).await;
-        if verdict != Verdict::Taken {
+        if verdict != ReportOutcome::Taken {
             debug!(?verdict, "not begun");
             // There are two possible causes. If the task no longer belongs to this peer, the attempt will be revoked. If the task was
             // cancelled first, the cancellation may not have arrived yet, because the state here may be behind.
@@ -276,7 +276,7 @@ impl AttemptRunner {
             let next = allowance.spend(batch.cost(), Instant::now());
             let verdict = self.report(self.output_of(batch)).await;
             drop(sending_guard);
-            if verdict != Verdict::Taken {
+            if verdict != ReportOutcome::Taken {
                 return std::future::pending().await;
             }
             sleep_until(next).await;

@@ -20,7 +20,7 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::report::{Reports, Verdict};
+use super::report::{ReportOutcome, Reports};
 use rscaler_ssh::Secret;
 
 /// The tasks of this peer that wait for an answer.
@@ -107,7 +107,7 @@ impl Asker {
             is_secret,
             until: wall_clock() + until.saturating_duration_since(Instant::now()),
         };
-        if self.report(Some(question)).await != Verdict::Taken {
+        if self.report(Some(question)).await != ReportOutcome::Taken {
             return None;
         }
         let answer = timeout_at(until, withdrawn.run_until_cancelled(answer)).await;
@@ -116,7 +116,7 @@ impl Asker {
         answer
     }
 
-    async fn report(&self, question: Option<Question>) -> Verdict {
+    async fn report(&self, question: Option<Question>) -> ReportOutcome {
         self.reports.send([Progress::Asks(question)]).await
     }
 }

@@ -30,7 +30,7 @@ const STORAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What happened to a report.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Verdict {
+pub(super) enum ReportOutcome {
     Taken,
     /// The attempt is no longer the current one of its task, or the report is too large.
     Refused,
@@ -50,10 +50,10 @@ pub struct Reports {
 
 impl Reports {
     /// Submits reports in order, and returns what happened to the last one.
-    pub(super) async fn send(&self, all: impl IntoIterator<Item = Progress>) -> Verdict {
+    pub(super) async fn send(&self, all: impl IntoIterator<Item = Progress>) -> ReportOutcome {
         let mut all = Vec::from_iter(all);
         if !self.reporter.handle.read(task_facts::are_stored) {
-            let Some(texts) = frozen::as_text(all, self.node.as_ref()) else { return Verdict::Refused };
+            let Some(texts) = frozen::as_text(all, self.node.as_ref()) else { return ReportOutcome::Refused };
             all = texts;
         }
         self.reporter.report(self.task, self.attempt, self.session, all).await
@@ -62,19 +62,19 @@ impl Reports {
     /// Stores how far the task has come, for its next attempt. Returns false if the task no longer belongs to this attempt, or
     /// if the checkpoint is too large.
     pub async fn reached(&self, checkpoint: TaskCheckpoint) -> bool {
-        self.send([Progress::Checkpoint(checkpoint)]).await == Verdict::Taken
+        self.send([Progress::Checkpoint(checkpoint)]).await == ReportOutcome::Taken
     }
 
     /// Keeps a file with the task. Returns false if it is too large, or the task has too many.
     pub async fn leave(&self, file: TaskFile) -> bool {
-        self.send([Progress::Leaves(file)]).await == Verdict::Taken
+        self.send([Progress::Leaves(file)]).await == ReportOutcome::Taken
     }
 }
 
 struct Item {
     report: TaskReport,
     bytes: usize,
-    answer: oneshot::Sender<Verdict>,
+    answer: oneshot::Sender<ReportOutcome>,
 }
 
 /// Hands reports to the [`ReportLoop`].
@@ -105,7 +105,7 @@ impl Reporter {
         attempt: u32,
         session: u64,
         all: impl IntoIterator<Item = Progress>,
-    ) -> Verdict {
+    ) -> ReportOutcome {
         let mut last = None;
         for progress in all {
             let bytes = match &progress {
@@ -123,13 +123,13 @@ impl Reporter {
             let (answer, verdict) = oneshot::channel();
             let report = TaskReport { task, attempt, session, progress };
             if self.items.send(Item { report, bytes, answer }).await.is_err() {
-                return Verdict::Lapsed;
+                return ReportOutcome::Lapsed;
             }
             last = Some(verdict);
         }
         match last {
-            Some(verdict) => verdict.await.unwrap_or(Verdict::Lapsed),
-            None => Verdict::Taken,
+            Some(verdict) => verdict.await.unwrap_or(ReportOutcome::Lapsed),
+            None => ReportOutcome::Taken,
         }
     }
 }
@@ -184,7 +184,7 @@ impl ReportLoop {
         loop {
             let session = self.lease.tenure();
             if batch.iter().all(|item| Some(item.report.session) != session) {
-                return answer(batch, |_| Verdict::Lapsed);
+                return answer(batch, |_| ReportOutcome::Lapsed);
             }
             let reports = batch.iter().map(|item| item.report.clone()).collect();
             let command = Command::TaskReports(reports);
@@ -192,21 +192,21 @@ impl ReportLoop {
             match submitted {
                 Ok(Reply::Reports(taken)) => {
                     return answer(batch, |index| match taken.get(index) {
-                        Some(true) => Verdict::Taken,
-                        _ => Verdict::Refused,
+                        Some(true) => ReportOutcome::Taken,
+                        _ => ReportOutcome::Refused,
                     });
                 }
                 Ok(other) => {
                     error!(?tasks, ?other, "an unexpected answer to task reports");
-                    return answer(batch, |_| Verdict::Refused);
+                    return answer(batch, |_| ReportOutcome::Refused);
                 }
                 Err(SubmitError::Rejected(rejection)) => {
                     error!(?tasks, %rejection, "task reports were refused as a whole");
-                    return answer(batch, |_| Verdict::Refused);
+                    return answer(batch, |_| ReportOutcome::Refused);
                 }
                 Err(SubmitError::Engine(EngineError::Refused(why))) => {
                     error!(?tasks, why, "task reports can't be committed");
-                    return answer(batch, |_| Verdict::Refused);
+                    return answer(batch, |_| ReportOutcome::Refused);
                 }
                 Err(SubmitError::Engine(error)) => {
                     debug!(?tasks, %error, "task reports could not be committed yet");
@@ -218,7 +218,7 @@ impl ReportLoop {
     }
 }
 
-fn answer(batch: Vec<Item>, verdict: impl Fn(usize) -> Verdict) {
+fn answer(batch: Vec<Item>, verdict: impl Fn(usize) -> ReportOutcome) {
     for (index, item) in batch.into_iter().enumerate() {
         // An error is ignored. It means that the attempt was revoked and no longer waits for the answer.
         let _ = item.answer.send(verdict(index));

@@ -19,7 +19,7 @@ use super::dial::{Dialer, Dialled};
 use super::endpoint::Endpoint;
 use super::error::{Error, QUOTED_CHARS_MAX};
 use super::quote;
-use super::state::{LastVerdict, Orphans, Shells, Spare, Tools};
+use super::state::{LastSudoAnswer, Orphans, Shells, Spare, Tools};
 use rscaler_lease::awake::timeout;
 
 /// How long the server may take to open a channel or to answer a request.
@@ -61,7 +61,7 @@ pub(super) struct Inner {
     /// Whether sudo has only worked with a terminal (`requiretty`).
     pub(super) sudo_needs_terminal: AtomicBool,
     /// Whether sudo lets this login become root.
-    pub(super) sudo_verdict: LastVerdict,
+    pub(super) sudo_answer: LastSudoAnswer,
     pub(super) spare: Spare,
     /// Whether the node has no POSIX shell, but its last check succeeded. Such a node will probably never have one.
     pub(super) runs_plain_checks: AtomicBool,
@@ -170,7 +170,7 @@ impl Inner {
             swept: AtomicBool::new(false),
             tools: OnceLock::new(),
             sudo_needs_terminal: AtomicBool::new(false),
-            sudo_verdict: LastVerdict::default(),
+            sudo_answer: LastSudoAnswer::default(),
             spare: Spare::default(),
             runs_plain_checks: AtomicBool::new(false),
             dialer,

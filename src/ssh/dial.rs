@@ -21,7 +21,7 @@ use tracing::debug;
 use super::ConnectFailure;
 use super::endpoint::{Auth, Endpoint, HostKeyPolicy, HostPath};
 use super::error::{Error, HostKeyError, QUOTED_CHARS_MAX};
-use super::host_keys::{self, HostKeys, Verdict};
+use super::host_keys::{self, HostKeys, KeyDecision};
 use super::keys::KeyCache;
 use super::keys::certificates;
 use super::keys::certificates::Uncertified;
@@ -440,15 +440,17 @@ impl client::Handler for Client {
         {
             self.recorded = keys;
         }
-        let verdict = host_keys::judge(&host, &self.endpoint.host_key, &self.recorded, &offered);
-        if !self.authorities.is_empty() && verdict != Verdict::Accept {
+        let decision = host_keys::judge(&host, &self.endpoint.host_key, &self.recorded, &offered);
+        if !self.authorities.is_empty() && decision != KeyDecision::Accept {
             let certified =
                 certificates::check_host(certificate, &self.authorities, &self.endpoint, Timestamp::now());
-            match (certified, &verdict) {
+            match (certified, &decision) {
                 (Ok(()), _) => {
                     // Record the key of a certified host too. Otherwise anybody could later pose as this host, and be accepted as a new
                     // one.
-                    if let (Verdict::RecordFirst, Some(text)) = (&verdict, host_keys::record_form(&offered)) {
+                    if let (KeyDecision::RecordFirst, Some(text)) =
+                        (&decision, host_keys::record_form(&offered))
+                    {
                         let _ = self.host_keys.record_first(&self.host, &text).await;
                     }
                     self.host_keys.accepted(
@@ -459,7 +461,7 @@ impl client::Handler for Client {
                     return Ok(true);
                 }
                 (Err(Uncertified::Invalid(detail)), _)
-                | (Err(Uncertified::Foreign(detail)), Verdict::Refuse(HostKeyError::Unknown { .. })) => {
+                | (Err(Uncertified::Foreign(detail)), KeyDecision::Refuse(HostKeyError::Unknown { .. })) => {
                     let offered = host_keys::describe(&offered);
                     return Err(self.refused(HostKeyError::Uncertified { host, offered, detail }));
                 }
@@ -467,18 +469,18 @@ impl client::Handler for Client {
                 (Err(Uncertified::Foreign(_)), _) => {}
             }
         }
-        match verdict {
-            Verdict::Accept => {
+        match decision {
+            KeyDecision::Accept => {
                 self.host_keys.accepted(&self.host, &host_keys::describe(&offered), &fingerprint);
                 return Ok(true);
             }
-            Verdict::Refuse(error) => {
+            KeyDecision::Refuse(error) => {
                 if let Some(key) = host_keys::record_form(&offered) {
                     self.host_keys.refused(&self.host, &key, &fingerprint);
                 }
                 return Err(self.refused(error));
             }
-            Verdict::RecordFirst => {}
+            KeyDecision::RecordFirst => {}
         }
         let Some(text) = host_keys::record_form(&offered) else {
             return Err(record_unavailable(&host, "the offered key can't be encoded".into()));
@@ -490,8 +492,8 @@ impl client::Handler for Client {
             .map_err(|error| record_unavailable(&host, error.to_string()))?;
         // Another peer may have recorded a different key at the same moment. From here on only the recorded key counts.
         match host_keys::judge(&host, &HostKeyPolicy::Strict, &self.recorded, &offered) {
-            Verdict::Refuse(error) => Err(self.refused(error)),
-            Verdict::Accept | Verdict::RecordFirst => {
+            KeyDecision::Refuse(error) => Err(self.refused(error)),
+            KeyDecision::Accept | KeyDecision::RecordFirst => {
                 self.host_keys.accepted(&self.host, &host_keys::describe(&offered), &fingerprint);
                 Ok(true)
             }

@@ -88,7 +88,7 @@ impl HostKeys for MemoryHostKeys {
 
 /// What to do with a host key that a server offers.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum KeyDecision {
     Accept,
     RecordFirst,
     Refuse(HostKeyError),
@@ -99,26 +99,33 @@ pub(super) enum Verdict {
 /// If any key is recorded and the offered one differs, the key counts as *changed*, even if the algorithms differ. Otherwise an
 /// attacker would only have to offer another algorithm, for example RSA for a host that is known by its ed25519 key, to be
 /// accepted as a new host.
-pub(super) fn judge(host: &str, policy: &HostKeyPolicy, recorded: &[String], offered: &PublicKey) -> Verdict {
+pub(super) fn judge(
+    host: &str,
+    policy: &HostKeyPolicy,
+    recorded: &[String],
+    offered: &PublicKey,
+) -> KeyDecision {
     let host = host.to_owned();
     let node = "NODE".to_owned();
     let shown = describe(offered);
     match policy {
-        HostKeyPolicy::Pinned(pinned) if pinned.iter().any(|pin| is_same(pin, offered)) => Verdict::Accept,
-        HostKeyPolicy::Pinned(pinned) => Verdict::Refuse(HostKeyError::NotPinned {
+        HostKeyPolicy::Pinned(pinned) if pinned.iter().any(|pin| is_same(pin, offered)) => {
+            KeyDecision::Accept
+        }
+        HostKeyPolicy::Pinned(pinned) => KeyDecision::Refuse(HostKeyError::NotPinned {
             host,
             pinned: pinned.iter().map(|pin| describe_text(pin)).collect(),
             offered: shown,
         }),
-        _ if recorded.iter().any(|key| is_same(key, offered)) => Verdict::Accept,
-        _ if !recorded.is_empty() => Verdict::Refuse(HostKeyError::Changed {
+        _ if recorded.iter().any(|key| is_same(key, offered)) => KeyDecision::Accept,
+        _ if !recorded.is_empty() => KeyDecision::Refuse(HostKeyError::Changed {
             host,
             node,
             recorded: recorded.iter().map(|key| describe_text(key)).collect(),
             offered: shown,
         }),
-        HostKeyPolicy::Strict => Verdict::Refuse(HostKeyError::Unknown { host, node, offered: shown }),
-        HostKeyPolicy::AcceptNew => Verdict::RecordFirst,
+        HostKeyPolicy::Strict => KeyDecision::Refuse(HostKeyError::Unknown { host, node, offered: shown }),
+        HostKeyPolicy::AcceptNew => KeyDecision::RecordFirst,
     }
 }
 
@@ -192,13 +199,13 @@ mod tests {
         ];
         for (name, policy, recorded, offered, expected) in table {
             let got = match judge("h:22", policy, recorded, offered) {
-                Verdict::Accept => "accept",
-                Verdict::RecordFirst => "record",
-                Verdict::Refuse(HostKeyError::Changed { .. }) => "changed",
-                Verdict::Refuse(HostKeyError::Unknown { .. }) => "unknown",
-                Verdict::Refuse(HostKeyError::NotPinned { .. }) => "not-pinned",
-                Verdict::Refuse(HostKeyError::RecordUnavailable { .. }) => "unavailable",
-                Verdict::Refuse(HostKeyError::Uncertified { .. }) => "uncertified",
+                KeyDecision::Accept => "accept",
+                KeyDecision::RecordFirst => "record",
+                KeyDecision::Refuse(HostKeyError::Changed { .. }) => "changed",
+                KeyDecision::Refuse(HostKeyError::Unknown { .. }) => "unknown",
+                KeyDecision::Refuse(HostKeyError::NotPinned { .. }) => "not-pinned",
+                KeyDecision::Refuse(HostKeyError::RecordUnavailable { .. }) => "unavailable",
+                KeyDecision::Refuse(HostKeyError::Uncertified { .. }) => "uncertified",
             };
             assert_eq!(got, expected, "{name}");
         }
@@ -207,16 +214,16 @@ mod tests {
     #[test]
     fn unreadable_record_counts_as_changed() {
         let offered = key(Algorithm::Ed25519);
-        let verdict = judge("h:22", &HostKeyPolicy::AcceptNew, &["garbage".into()], &offered);
-        assert!(matches!(verdict, Verdict::Refuse(HostKeyError::Changed { .. })), "{verdict:?}");
+        let decision = judge("h:22", &HostKeyPolicy::AcceptNew, &["garbage".into()], &offered);
+        assert!(matches!(decision, KeyDecision::Refuse(HostKeyError::Changed { .. })), "{decision:?}");
     }
 
     #[test]
     fn changed_key_error_names_host_both_fingerprints_and_the_way_out() {
         let old = key(Algorithm::Ed25519);
         let new = key(Algorithm::Ed25519);
-        let verdict = judge("db1:22", &HostKeyPolicy::Strict, &[record_form(&old).unwrap()], &new);
-        let Verdict::Refuse(error) = verdict else { panic!("{verdict:?}") };
+        let decision = judge("db1:22", &HostKeyPolicy::Strict, &[record_form(&old).unwrap()], &new);
+        let KeyDecision::Refuse(error) = decision else { panic!("{decision:?}") };
         let text = error.of_node(Some("db".to_owned())).to_string();
         for part in [
             "db1:22".to_owned(),

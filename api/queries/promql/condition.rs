@@ -12,7 +12,7 @@ use crate::{Inputs, Need, Result, bad};
 
 /// Whether a condition holds.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Verdict {
+pub enum ConditionResult {
     /// The condition has results, and no series fails it.
     Holds,
     /// This series fails, with its value.
@@ -26,7 +26,7 @@ pub enum Verdict {
 type Values = Vec<(Labels, f64)>;
 
 impl Evaluator<'_> {
-    pub(crate) fn judge(&self, expr: &Expr, grid: Grid) -> Result<Verdict> {
+    pub(crate) fn judge(&self, expr: &Expr, grid: Grid) -> Result<ConditionResult> {
         // Checks that each required selector has a current series, because a range still has the samples of a series that has ended.
         for input in Inputs::of(expr)
             .selectors
@@ -40,11 +40,11 @@ impl Evaluator<'_> {
                 .map(|matcher| matcher.value().to_string());
             let selector = Vector::Selector(Selector { matchers: input.matchers, shift: Shift::default() });
             if self.table(&selector, grid)?.drain().next().is_none() {
-                return Ok(Verdict::NoData(name));
+                return Ok(ConditionResult::NoData(name));
             }
         }
         if self.awaits_second_sample(expr, grid)? {
-            return Ok(Verdict::TooEarly);
+            return Ok(ConditionResult::TooEarly);
         }
         let (passed, failed) = match expr {
             Expr::Vector(vector) => (self.values(vector, grid)?, self.failures(vector, grid)?),
@@ -57,9 +57,9 @@ impl Evaluator<'_> {
             }
         };
         Ok(match failed.into_iter().next() {
-            Some((labels, value)) => Verdict::Fails(labels, value),
-            None if passed.is_empty() => Verdict::NoData(None),
-            None => Verdict::Holds,
+            Some((labels, value)) => ConditionResult::Fails(labels, value),
+            None if passed.is_empty() => ConditionResult::NoData(None),
+            None => ConditionResult::Holds,
         })
     }
 
@@ -167,13 +167,13 @@ mod tests {
         }
         let options = Options { ranges_after_ms: Some(15_000), ..Options::default() };
         for (condition, at_ms, expected) in [
-            ("rate(fixed[1m]) == 0", 30_000, Verdict::Holds),
-            ("round(rate(broken[5m])) < 1", 30_000, Verdict::Fails(Labels::default(), 2.0)),
-            ("(sum(rate(broken[5m])) or vector(0)) < 1", 25_000, Verdict::TooEarly),
-            ("max_over_time(gauge[1m]) == 1", 25_000, Verdict::Holds),
-            ("max_over_time(gauge[1m:1s]) == 1", 25_000, Verdict::Holds),
-            ("max_over_time(rate(fixed[1m])[1m:1s]) == 0", 30_000, Verdict::Holds),
-            ("max_over_time(gauge[1m] offset 5s) == 9", 30_000, Verdict::Holds),
+            ("rate(fixed[1m]) == 0", 30_000, ConditionResult::Holds),
+            ("round(rate(broken[5m])) < 1", 30_000, ConditionResult::Fails(Labels::default(), 2.0)),
+            ("(sum(rate(broken[5m])) or vector(0)) < 1", 25_000, ConditionResult::TooEarly),
+            ("max_over_time(gauge[1m]) == 1", 25_000, ConditionResult::Holds),
+            ("max_over_time(gauge[1m:1s]) == 1", 25_000, ConditionResult::Holds),
+            ("max_over_time(rate(fixed[1m])[1m:1s]) == 0", 30_000, ConditionResult::Holds),
+            ("max_over_time(gauge[1m] offset 5s) == 9", 30_000, ConditionResult::Holds),
         ] {
             let verdict = Query::parse(condition).unwrap().judge(&memory, at_ms, &options).unwrap();
             assert_eq!(verdict, expected, "{condition}");
@@ -203,10 +203,10 @@ mod tests {
             .judge(&memory, 10_000, &Options::default())
             .unwrap()
         {
-            Verdict::Holds => "holds".to_string(),
-            Verdict::Fails(_, value) => format!("fails at {value}"),
-            Verdict::NoData(selector) => format!("lacks {}", selector.unwrap_or_default()),
-            Verdict::TooEarly => "too early".to_string(),
+            ConditionResult::Holds => "holds".to_string(),
+            ConditionResult::Fails(_, value) => format!("fails at {value}"),
+            ConditionResult::NoData(selector) => format!("lacks {}", selector.unwrap_or_default()),
+            ConditionResult::TooEarly => "too early".to_string(),
         };
         for (expected, conditions) in [
             (

@@ -30,7 +30,7 @@ mod testing;
 mod text;
 
 pub use budget::Options;
-pub use condition::Verdict;
+pub use condition::ConditionResult;
 pub use graph::{Extremes, Graph, GraphQuery};
 pub use inputs::{Input, Inputs, Need};
 pub use memory::{Memory, expand_values};

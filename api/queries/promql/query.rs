@@ -10,7 +10,7 @@ use crate::eval::Evaluator;
 use crate::expr::{Expr, Range, Selector, Shift, TIME_MS_MAX, Vector};
 use crate::parse::prepare;
 use crate::text::DURATION_MS_MAX;
-use crate::{Options, Result, Samples, Storage, Verdict, bad};
+use crate::{ConditionResult, Options, Result, Samples, Storage, bad};
 
 /// Limit (Queries): The number of steps of a range query after its first, as in Prometheus.
 pub(crate) const STEPS_MAX: i64 = 11_000;
@@ -138,9 +138,9 @@ impl Query {
     ///
     /// # Errors
     /// As for [`Query::instant`]; also if the query yields neither a scalar nor a vector.
-    pub fn judge(&self, storage: &dyn Storage, at_ms: i64, options: &Options) -> Result<Verdict> {
+    pub fn judge(&self, storage: &dyn Storage, at_ms: i64, options: &Options) -> Result<ConditionResult> {
         let grid = Grid { start_ms: at_ms, step_ms: 1, len: 1 };
-        let mut verdict = Verdict::NoData(None);
+        let mut verdict = ConditionResult::NoData(None);
         answer(storage, at_ms, at_ms, options, |evaluator| {
             verdict = evaluator.judge(&self.expr, grid)?;
             Ok(Value::Scalar(at_ms, 0.0))

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, Matcher, NAME};
 use rscaler_model::{Name, Sign, Timestamp, rounded};
-use rscaler_promql::{Options, Query, StorageError, Verdict};
+use rscaler_promql::{ConditionResult, Options, Query, StorageError};
 use rscaler_state::State;
 
 use crate::measured::{FreshnessQuery, FreshnessRule, LOG_LAG};
@@ -56,17 +56,17 @@ pub(crate) fn check(
         (Sign::Stopped(after), _) if since.is_some_and(|since| since <= after) => {
             Finding::Fails("its counter keeps failing".to_string())
         }
-        (_, Verdict::NoData(Some(metric))) => Finding::Unknown(format!(
+        (_, ConditionResult::NoData(Some(metric))) => Finding::Unknown(format!(
             "there is no data: the selector of `{metric}` finds no current series of the host"
         )),
         (Sign::Stopped(_) | Sign::Silent, _) => {
             Finding::Unknown("its series have no current samples".to_string())
         }
         (Sign::Measured(read), _) if since.is_some_and(|since| read <= since) => Finding::TooEarly,
-        (Sign::Measured(read), Verdict::Holds) => Finding::Holds(read),
-        (_, Verdict::TooEarly) => Finding::TooEarly,
-        (_, Verdict::Fails(labels, value)) => Finding::Fails(describe_failure(&labels, value)),
-        (_, Verdict::NoData(None)) => {
+        (Sign::Measured(read), ConditionResult::Holds) => Finding::Holds(read),
+        (_, ConditionResult::TooEarly) => Finding::TooEarly,
+        (_, ConditionResult::Fails(labels, value)) => Finding::Fails(describe_failure(&labels, value)),
+        (_, ConditionResult::NoData(None)) => {
             Finding::Unknown("there is no data: the expression has no result for this host".to_string())
         }
     }
@@ -78,7 +78,7 @@ fn evaluate(
     node: &Name,
     since: Option<Timestamp>,
     at: Timestamp,
-) -> Result<(Sign, Verdict), ConditionError> {
+) -> Result<(Sign, ConditionResult), ConditionError> {
     let cluster =
         handle.read(|state| Some(state.node(node)?.cluster.clone())).ok_or(ConditionError::HostRemoved)?;
     let querier = querier_of(handle, node);

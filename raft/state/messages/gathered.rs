@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::check::{self, Check, Verdict};
+use super::check::{self, Check, SendDecision};
 use super::{schedules, unsent, versioned};
 use crate::State;
 use crate::release_source::failed_release;
@@ -279,21 +279,21 @@ pub(super) fn send_failed_runs(state: &mut State, source: (Kind, Name)) {
     let Some(row) = state.messages.failures.remove(&source) else { return };
     let check = Check::new(state);
     let mut shares = state.shares_of(&row);
-    let mut most_urgent = Verdict::Drop;
+    let mut most_urgent = SendDecision::Drop;
     shares.retain(|receiver, message| {
         let listed = message.details.len();
         message.details.retain(|detail| {
-            let verdict = check.verdict(receiver, detail.run);
-            most_urgent = most_urgent.max(verdict);
-            verdict != Verdict::Drop
+            let decision = check.send_decision(receiver, detail.run);
+            most_urgent = most_urgent.max(decision);
+            decision != SendDecision::Drop
         });
         message.failures = message.failures.saturating_sub((listed - message.details.len()) as u32);
         if listed == 0 {
-            most_urgent = Verdict::Send;
+            most_urgent = SendDecision::Send;
         }
         listed == 0 || !message.details.is_empty()
     });
-    if most_urgent == Verdict::Wait {
+    if most_urgent == SendDecision::Wait {
         let due = state.globals.clock.elapsed + PENDING_PAUSE;
         state.messages.failures.insert(source, Failures { due, ..Failures::clone(&row) });
         return;

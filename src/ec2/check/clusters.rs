@@ -10,7 +10,7 @@ use rscaler_planners::target_groups::called;
 
 use super::network::LaunchSite;
 use super::permissions::{NO_INSTANCE, permission, probed};
-use super::{Finding, Verdict, finding};
+use super::{Finding, FindingText, finding};
 use crate::Ec2;
 use crate::auto_scaling::{acts_on_target_health, balancers_of, is_suspended};
 use crate::policy::ClusterUse;
@@ -102,7 +102,7 @@ async fn check_groups(ec2: &Ec2, used: &ClusterUse) -> Vec<Finding> {
     findings
 }
 
-fn judge_group(group: Option<&AutoScalingGroup>) -> Verdict {
+fn judge_group(group: Option<&AutoScalingGroup>) -> FindingText {
     let Some(group) = group else { return Err("does not exist in this region".to_string()) };
     if is_suspended(group, "Launch") {
         return Err("its `Launch` process is suspended, so no instance can return from standby".to_string());

@@ -5,7 +5,7 @@ use aws_sdk_ec2::types::{
 };
 use rscaler_model::{Ec2Disk, Ec2Profile};
 
-use super::{Finding, Verdict, finding, named};
+use super::{Finding, FindingText, finding, named};
 use crate::Ec2;
 use crate::template;
 use crate::template::Template;
@@ -106,7 +106,7 @@ fn flaw(profile: &Ec2Profile, template: &ResponseLaunchTemplateData) -> Option<&
     flaws.into_iter().find_map(|(has, flaw)| has.then_some(flaw))
 }
 
-fn judge_image(profile: &Ec2Profile, image: &Image) -> Verdict {
+fn judge_image(profile: &Ec2Profile, image: &Image) -> FindingText {
     let name = image.name().unwrap_or("no name");
     if let Some(state) = image.state().filter(|state| **state != ImageState::Available) {
         return Err(format!("{name} is {state}"));
@@ -125,7 +125,7 @@ fn judge_image(profile: &Ec2Profile, image: &Image) -> Verdict {
     ))
 }
 
-fn judge_disk(profile: &Ec2Profile, disk: &Ec2Disk, image: Option<&Image>) -> Verdict {
+fn judge_disk(profile: &Ec2Profile, disk: &Ec2Disk, image: Option<&Image>) -> FindingText {
     let more = profile.options.disks.get(&disk.device).cloned().unwrap_or_default();
     let mappings = image.map(Image::block_device_mappings).unwrap_or_default();
     let of_image = mappings.iter().find(|mapping| mapping.device_name() == Some(disk.device.as_str()));

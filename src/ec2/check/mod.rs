@@ -59,9 +59,9 @@ pub fn check(ec2: &Ec2) -> BoxFuture<'_, Vec<Finding>> {
 }
 
 /// The text of a [`Finding`]: `Ok` describes what a passed check has found, and `Err` describes why the check has failed.
-type Verdict = Result<String, String>;
+type FindingText = Result<String, String>;
 
-fn finding(what: impl Into<String>, verdict: Verdict) -> Finding {
+fn finding(what: impl Into<String>, verdict: FindingText) -> Finding {
     Finding { what: what.into(), ok: verdict.is_ok(), detail: verdict.unwrap_or_else(|wrong| wrong) }
 }
 
@@ -70,7 +70,7 @@ fn named<T, E>(
     field: &str,
     value: &str,
     answer: Result<T, SdkError<E>>,
-    judge: impl FnOnce(T) -> Option<Verdict>,
+    judge: impl FnOnce(T) -> Option<FindingText>,
 ) -> Finding
 where
     E: ProvideErrorMetadata + Error + 'static,

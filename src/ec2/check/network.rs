@@ -8,7 +8,7 @@ use aws_sdk_ec2::types::{Filter, Subnet};
 use aws_sdk_elasticloadbalancingv2::types::{TargetGroup, TargetGroupIpAddressTypeEnum, TargetTypeEnum};
 use rscaler_model::Balancer;
 
-use super::{Finding, Verdict, finding, named};
+use super::{Finding, FindingText, finding, named};
 use crate::Ec2;
 use crate::error::{is_forbidden, reason};
 use crate::template;
@@ -143,7 +143,7 @@ impl Ec2 {
     }
 }
 
-fn room(subnet: &Subnet) -> Verdict {
+fn room(subnet: &Subnet) -> FindingText {
     let zone = subnet.availability_zone().unwrap_or("no zone");
     match subnet.available_ip_address_count() {
         Some(0) => Err(format!("{zone}, no free addresses")),
@@ -151,7 +151,7 @@ fn room(subnet: &Subnet) -> Verdict {
     }
 }
 
-fn judge_target_group(group: &TargetGroup, zones: &[&str], site: &LaunchSite) -> Verdict {
+fn judge_target_group(group: &TargetGroup, zones: &[&str], site: &LaunchSite) -> FindingText {
     let kind = group.target_type().unwrap_or(&TargetTypeEnum::Instance);
     if !matches!(kind, TargetTypeEnum::Instance | TargetTypeEnum::Ip) {
         return Err(format!("its targets are of type `{kind}`, not `instance` or `ip`"));

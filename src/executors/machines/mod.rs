@@ -18,7 +18,7 @@ use rscaler_handle::Handle;
 use rscaler_model::{Machine, MachineFacts, MachineReport, MachineStage, Name};
 
 use super::Work;
-use super::report::Verdict;
+use super::report::ReportOutcome;
 use rscaler_cloud::Provider;
 use rscaler_inventory::Targets;
 use rscaler_providers::Providers;
@@ -77,11 +77,11 @@ impl MachineExecutor {
 /// Reports how far the machine has come.
 async fn report(work: &Work, report: MachineReport) -> anyhow::Result<()> {
     match work.reports.send([Progress::Machine(report)]).await {
-        Verdict::Taken => Ok(()),
-        Verdict::Refused => {
+        ReportOutcome::Taken => Ok(()),
+        ReportOutcome::Refused => {
             Err(anyhow!("the control plane has given up this machine, or its cluster was deleted"))
         }
-        Verdict::Lapsed => Err(anyhow!("this peer's session is over")),
+        ReportOutcome::Lapsed => Err(anyhow!("this peer's session is over")),
     }
 }
 

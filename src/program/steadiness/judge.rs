@@ -51,7 +51,7 @@ pub(super) struct PeerHistory {
 pub(super) type Peers = BTreeMap<PeerId, PeerHistory>;
 
 #[derive(Debug, Default)]
-pub(super) struct Verdict {
+pub(super) struct DisturbanceSummary {
     pub is_unsteady: bool,
     pub elections: usize,
     pub leases_expired: usize,
@@ -87,7 +87,7 @@ struct Disturbance {
     to: i64,
 }
 
-pub(super) fn judge(peers: &Peers, now: i64) -> Verdict {
+pub(super) fn judge(peers: &Peers, now: i64) -> DisturbanceSummary {
     let all = disturbances(peers, now);
     let mut causes: BTreeMap<Cause, CauseSummary> = BTreeMap::new();
     for disturbance in &all {
@@ -103,7 +103,7 @@ pub(super) fn judge(peers: &Peers, now: i64) -> Verdict {
     let last = all.iter().map(|one| one.to).max();
     let repeats = count(Kind::Election) >= ELECTIONS_WARNED || outages(&all) >= OUTAGES_WARNED;
     let is_severe = all.iter().any(|one| one.to - one.from >= OUTAGE_MS_WARNED);
-    Verdict {
+    DisturbanceSummary {
         is_unsteady: (repeats || is_severe) && last.is_some_and(|last| now - last < CALM_MS),
         elections: count(Kind::Election),
         leases_expired: count(Kind::LeaseExpired),

@@ -30,7 +30,7 @@ use rscaler_metrics::Metrics;
 
 /// How often the records are gathered for the metrics, if nobody asks.
 const GATHER_EVERY: Duration = Duration::from_secs(5);
-/// How long a verdict is reused.
+/// How long a result is reused.
 const FRESH_MS: i64 = 500;
 /// How long another peer may take to send its record. The times in a later answer would be too inexact.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);
@@ -44,7 +44,7 @@ pub(crate) struct Observer {
     record: Mutex<Record>,
     /// This lock is held while the other peers are asked, so that concurrent callers cause only one round of requests.
     gathered: tokio::sync::Mutex<GatheredRecords>,
-    verdict: Mutex<Steadiness>,
+    steadiness: Mutex<Steadiness>,
 }
 
 #[derive(Default)]
@@ -59,7 +59,7 @@ impl Observer {
     pub(crate) fn new(handle: Handle, metrics: Arc<Metrics>, syncs: Option<SyncTimes>) -> Arc<Observer> {
         let record = Mutex::new(Record::new(now_ms()));
         let gathered = tokio::sync::Mutex::default();
-        Arc::new(Observer { handle, metrics, syncs, record, gathered, verdict: Mutex::default() })
+        Arc::new(Observer { handle, metrics, syncs, record, gathered, steadiness: Mutex::default() })
     }
 
     /// What this peer has noticed.
@@ -67,10 +67,11 @@ impl Observer {
         Record { until: now_ms(), ..self.record.lock().clone() }
     }
 
-    /// For each cause, whether the last verdict was a warning that names it.
+    /// For each cause, whether the last result was a warning that names it.
     pub(crate) fn warned_causes(&self) -> [(&'static str, bool); Cause::ALL.len()] {
-        let verdict = self.verdict.lock();
-        let is_named = |name| verdict.unsteady && verdict.causes.iter().any(|likely| likely.cause == name);
+        let steadiness = self.steadiness.lock();
+        let is_named =
+            |name| steadiness.unsteady && steadiness.causes.iter().any(|likely| likely.cause == name);
         Cause::ALL.map(|cause| (cause.name(), is_named(cause.name())))
     }
 
@@ -86,25 +87,25 @@ impl Observer {
     pub(crate) async fn judge(&self) -> Steadiness {
         let mut gathered = self.gathered.lock().await;
         if gathered.at.is_some_and(|at| now_ms() - at < FRESH_MS) {
-            return self.verdict.lock().clone();
+            return self.steadiness.lock().clone();
         }
         self.gather_records(&mut gathered.peers).await;
         self.read_sessions(&mut gathered);
         let now = now_ms();
         let wall = wall_clock().0;
         gathered.at = Some(now);
-        let verdict = judge::judge(&gathered.peers, now);
-        let last = verdict.last.map(|last| Time(Timestamp(wall - (now - last))));
-        let verdict = Steadiness { last, ..words::describe(&verdict, &gathered.peers) };
-        self.metrics.unsteady.set(u64::from(verdict.unsteady));
-        let before = std::mem::replace(&mut *self.verdict.lock(), verdict.clone());
-        if verdict.unsteady && !before.unsteady {
-            let cause = verdict.causes.first().map(|likely| likely.message.as_str());
-            warn!(what = verdict.message, cause, "the control plane is unsteady");
-        } else if before.unsteady && !verdict.unsteady {
+        let summary = judge::judge(&gathered.peers, now);
+        let last = summary.last.map(|last| Time(Timestamp(wall - (now - last))));
+        let steadiness = Steadiness { last, ..words::describe(&summary, &gathered.peers) };
+        self.metrics.unsteady.set(u64::from(steadiness.unsteady));
+        let before = std::mem::replace(&mut *self.steadiness.lock(), steadiness.clone());
+        if steadiness.unsteady && !before.unsteady {
+            let cause = steadiness.causes.first().map(|likely| likely.message.as_str());
+            warn!(what = steadiness.message, cause, "the control plane is unsteady");
+        } else if before.unsteady && !steadiness.unsteady {
             info!("the control plane is steady again");
         }
-        verdict
+        steadiness
     }
 
     async fn gather_records(&self, peers: &mut Peers) {

@@ -1,8 +1,8 @@
-//! Puts a verdict into words.
+//! Puts a summary of disturbances into words.
 
 use rscaler_types::{LikelyCause, Steadiness};
 
-use super::judge::{CauseSummary, Peers, Verdict};
+use super::judge::{CauseSummary, DisturbanceSummary, Peers};
 use super::record::Cause;
 
 impl Cause {
@@ -78,12 +78,12 @@ impl Cause {
     }
 }
 
-/// The verdict for users, but without its time.
-pub(super) fn describe(verdict: &Verdict, peers: &Peers) -> Steadiness {
+/// Describes the summary for users. The caller adds the time of the last disturbance.
+pub(super) fn describe(summary: &DisturbanceSummary, peers: &Peers) -> Steadiness {
     let counts = [
-        (verdict.elections, "unplanned election"),
-        (verdict.leases_expired, "expired lease"),
-        (verdict.sessions_lost, "lost session"),
+        (summary.elections, "unplanned election"),
+        (summary.leases_expired, "expired lease"),
+        (summary.sessions_lost, "lost session"),
     ];
     let counted: Vec<String> = counts
         .iter()
@@ -96,13 +96,17 @@ pub(super) fn describe(verdict: &Verdict, peers: &Peers) -> Steadiness {
         listed(&counted)
     };
     Steadiness {
-        unsteady: verdict.is_unsteady,
-        elections: saturating_u32(verdict.elections),
-        leases_expired: saturating_u32(verdict.leases_expired),
-        sessions_lost: saturating_u32(verdict.sessions_lost),
+        unsteady: summary.is_unsteady,
+        elections: saturating_u32(summary.elections),
+        leases_expired: saturating_u32(summary.leases_expired),
+        sessions_lost: saturating_u32(summary.sessions_lost),
         message: format!("{counted} in the last hour"),
         last: None,
-        causes: verdict.causes.iter().map(|(cause, summary)| likely_cause(*cause, summary, peers)).collect(),
+        causes: summary
+            .causes
+            .iter()
+            .map(|(cause, of_cause)| likely_cause(*cause, of_cause, peers))
+            .collect(),
         unanswered: peers.values().filter(|known| known.is_silent).map(|known| known.name.clone()).collect(),
     }
 }

@@ -16,7 +16,7 @@ use super::super::connection::{Connection, Inner};
 use super::super::endpoint::{Endpoint, HostPath};
 use super::super::error::Error;
 use super::super::secret::Secret;
-use super::super::state::{LastVerdict, SudoAnswer};
+use super::super::state::{LastSudoAnswer, SudoAnswer};
 use super::{Prepared, Request, Sudo};
 
 /// The sudo state of each account, by host and user. It is global, because a host counts the failures of all pools together, including
@@ -28,7 +28,7 @@ type Accounts = HashMap<(HostPath, String), Arc<Account>>;
 #[derive(Default)]
 struct Account {
     sudo_lock: tokio::sync::Mutex<()>,
-    wrong_password: LastVerdict,
+    wrong_password: LastSudoAnswer,
 }
 
 /// Why the login has not become root. Nothing was started.
@@ -61,10 +61,10 @@ pub(super) fn record(inner: &Inner, sudo: Option<Sudo>, error: Option<&Error>) {
     match error.map(refusal_in) {
         None => {
             account.wrong_password.forget(&password);
-            inner.sudo_verdict.set(password, None);
+            inner.sudo_answer.set(password, None);
         }
         Some(Some(why)) if why.contains("password") => account.wrong_password.set(password, Some(why)),
-        Some(Some(why)) => inner.sudo_verdict.set(password, Some(why)),
+        Some(Some(why)) => inner.sudo_answer.set(password, Some(why)),
         Some(None) => {}
     }
 }
@@ -97,7 +97,7 @@ async fn attempt(connection: Connection, request: Request, password: Secret) -> 
         return Err(NotRoot::Failed(connection.inner.took_too_long(what, request.start_within)));
     };
     let known =
-        account.wrong_password.about(&password).or_else(|| connection.inner.sudo_verdict.about(&password));
+        account.wrong_password.about(&password).or_else(|| connection.inner.sudo_answer.about(&password));
     let sudo = Some(Sudo::root(Some(password)));
     match known {
         Some(SudoAnswer::Accepted) => {}

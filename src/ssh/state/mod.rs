@@ -6,8 +6,8 @@ mod remembered;
 mod shell_identity;
 mod shells;
 mod spare;
+mod sudo_answer;
 mod tools;
-mod verdict;
 
 pub use orphans::Marked;
 pub(super) use orphans::Orphans;
@@ -15,5 +15,5 @@ pub(super) use remembered::Remembered;
 pub(super) use shell_identity::{Identity, Isolation};
 pub(super) use shells::{Parked, Shells};
 pub(super) use spare::{Spare, Waiting};
+pub(super) use sudo_answer::{LastSudoAnswer, SudoAnswer};
 pub(super) use tools::Tools;
-pub(super) use verdict::{LastVerdict, SudoAnswer};

@@ -40,7 +40,7 @@ impl Garbage {
 
 /// What to do about a file with garbage.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Verdict {
+enum CompactionChoice {
     Keep,
     Copy,
     /// It should be copied, but there is not enough disk space.
@@ -49,13 +49,13 @@ enum Verdict {
 
 /// Decides whether to copy a file of `size` bytes with `live` bytes of live data. A copy would take about `copy` bytes. A file with less
 /// than `spare` bytes of garbage is never copied.
-fn judge(garbage: Garbage, size: u64, live: u64, copy: u64, free: u64, spare: u64) -> Verdict {
+fn judge(garbage: Garbage, size: u64, live: u64, copy: u64, free: u64, spare: u64) -> CompactionChoice {
     if size <= copy + garbage.bytes_max(live) + spare {
-        Verdict::Keep
+        CompactionChoice::Keep
     } else if free < size.min(copy + copy / 4) {
-        Verdict::NoRoom
+        CompactionChoice::NoRoom
     } else {
-        Verdict::Copy
+        CompactionChoice::Copy
     }
 }
 
@@ -111,17 +111,17 @@ impl Compacted {
         let had_no_room = self
             .no_room
             .is_some_and(|(size_then, free_then)| size <= size_then + spare && free <= free_then + spare);
-        if had_no_room || verdict_for(self.live_bytes) == Verdict::Keep {
+        if had_no_room || verdict_for(self.live_bytes) == CompactionChoice::Keep {
             return Ok(false);
         }
         let live = find_live()?;
         self.live_bytes = live;
         let verdict = verdict_for(live);
-        self.no_room = (verdict == Verdict::NoRoom).then_some((size, free));
+        self.no_room = (verdict == CompactionChoice::NoRoom).then_some((size, free));
         let what = self.dir.file_name().unwrap_or_default().to_string_lossy();
         match verdict {
-            Verdict::Keep => {}
-            Verdict::NoRoom => {
+            CompactionChoice::Keep => {}
+            CompactionChoice::NoRoom => {
                 tracing::warn!(
                     what = &*what,
                     size,
@@ -130,9 +130,9 @@ impl Compacted {
                     "not enough disk space to copy this database to a smaller file"
                 )
             }
-            Verdict::Copy => tracing::info!(what = &*what, size, live, "copying to a smaller file"),
+            CompactionChoice::Copy => tracing::info!(what = &*what, size, live, "copying to a smaller file"),
         }
-        Ok(verdict == Verdict::Copy)
+        Ok(verdict == CompactionChoice::Copy)
     }
 
     /// Creates a new database next to this one. Once it is filled, synced and closed, [`Compacted::replace`] puts it in
@@ -210,14 +210,20 @@ mod tests {
     fn a_file_is_copied_for_its_garbage_while_there_is_room() {
         // There are 200 bytes of live data. A copy takes 360.
         for (name, garbage, size, free, verdict) in [
-            ("as much garbage as lives, while much is written", Garbage::Much, 568, 999, Verdict::Keep),
-            ("more", Garbage::Much, 569, 999, Verdict::Copy),
-            ("half as much, in quiet times", Garbage::Little, 468, 999, Verdict::Keep),
-            ("more, in quiet times", Garbage::Little, 469, 999, Verdict::Copy),
-            ("a copy fits a disk that is nearly full", Garbage::No, 711, 450, Verdict::Copy),
-            ("it may not fit", Garbage::No, 711, 449, Verdict::NoRoom),
-            ("a copy takes no more than the file", Garbage::No, 380, 380, Verdict::Copy),
-            ("a copy would be as large", Garbage::No, 368, 999, Verdict::Keep),
+            (
+                "as much garbage as lives, while much is written",
+                Garbage::Much,
+                568,
+                999,
+                CompactionChoice::Keep,
+            ),
+            ("more", Garbage::Much, 569, 999, CompactionChoice::Copy),
+            ("half as much, in quiet times", Garbage::Little, 468, 999, CompactionChoice::Keep),
+            ("more, in quiet times", Garbage::Little, 469, 999, CompactionChoice::Copy),
+            ("a copy fits a disk that is nearly full", Garbage::No, 711, 450, CompactionChoice::Copy),
+            ("it may not fit", Garbage::No, 711, 449, CompactionChoice::NoRoom),
+            ("a copy takes no more than the file", Garbage::No, 380, 380, CompactionChoice::Copy),
+            ("a copy would be as large", Garbage::No, 368, 999, CompactionChoice::Keep),
         ] {
             assert_eq!(judge(garbage, size, 200, 360, free, 8), verdict, "{name}");
         }

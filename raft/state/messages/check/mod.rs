@@ -24,7 +24,7 @@ use rscaler_model::{
 
 pub(super) use self::outdated::is_probably_outdated;
 use self::runs::HostOutages;
-pub(super) use self::runs::{Verdict, unreached_hosts};
+pub(super) use self::runs::{SendDecision, unreached_hosts};
 pub use self::sentence::why_not_notified;
 use super::schedules;
 use crate::State;
@@ -83,8 +83,8 @@ impl<'a> Check<'a> {
         match message.status {
             Status::Firing => self.objection_to_firing(receiver, message, run.alerts.as_deref()?),
             Status::Failed => {
-                let verdicts = message.details.iter().map(|detail| self.verdict(receiver, detail.run));
-                (verdicts.max()? == Verdict::Drop).then_some(Objection::RunsExplained)
+                let decisions = message.details.iter().map(|detail| self.send_decision(receiver, detail.run));
+                (decisions.max()? == SendDecision::Drop).then_some(Objection::RunsExplained)
             }
             Status::Recovered | Status::Waiting => None,
         }

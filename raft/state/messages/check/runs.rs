@@ -13,9 +13,9 @@ use crate::{State, task_facts};
 /// If a run has more tasks than this, they are not searched for causes, and the run's failure is sent.
 const TASKS_MAX: usize = 10_000;
 
-/// Says whether the failure of a run is sent to one receiver. If the verdicts for its hosts differ, the greatest applies.
+/// Says whether the failure of a run is sent to one receiver. If the decisions for its hosts differ, the greatest applies.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(in crate::messages) enum Verdict {
+pub(in crate::messages) enum SendDecision {
     /// The failure is not sent, because it is muted or the receiver gets an alert that explains it.
     Drop,
     /// The failure waits, because an alert that explains it is about to fire.
@@ -50,14 +50,18 @@ impl<'a> HostOutages<'a> {
 
 impl Check<'_> {
     /// Decides whether the failure of a run is sent to a receiver, or whether a mute or another alert covers it.
-    pub(in crate::messages) fn verdict(&self, receiver: &Name, run: Option<RunId>) -> Verdict {
-        let Some(run) = run.and_then(|id| self.state.run(id)) else { return Verdict::Send };
+    pub(in crate::messages) fn send_decision(&self, receiver: &Name, run: Option<RunId>) -> SendDecision {
+        let Some(run) = run.and_then(|id| self.state.run(id)) else { return SendDecision::Send };
         if self.is_repair_silenced(run) {
-            return Verdict::Drop;
+            return SendDecision::Drop;
         }
         let failed = run.finished.unwrap_or(run.created);
         let hosts = unreached_hosts(self.state, run).unwrap_or_default();
-        hosts.iter().map(|host| self.verdict_on_host(receiver, host, failed)).max().unwrap_or(Verdict::Send)
+        hosts
+            .iter()
+            .map(|host| self.send_decision_for_host(receiver, host, failed))
+            .max()
+            .unwrap_or(SendDecision::Send)
     }
 
     /// Whether the failure of a repair is silenced because its alert is. A drain does not count, because a repair that drains its own host
@@ -72,14 +76,18 @@ impl Check<'_> {
         !matches!(silence, None | Some(Silence::Drain(_)))
     }
 
-    fn verdict_on_host(&self, receiver: &Name, host: &Name, failed: Timestamp) -> Verdict {
+    fn send_decision_for_host(&self, receiver: &Name, host: &Name, failed: Timestamp) -> SendDecision {
         let state = self.state;
         let incidents = self.outages.get_or_init(|| HostOutages::new(state)).explaining(state, host, failed);
         if incidents.iter().any(|incident| causes::is_sent_to(state, incident, receiver)) {
-            return Verdict::Drop;
+            return SendDecision::Drop;
         }
         let is_pending = incidents.is_empty() && state.has_unreachable_check(host);
-        if is_pending && state.clock().wall.since(failed) < HOLD_MAX { Verdict::Wait } else { Verdict::Send }
+        if is_pending && state.clock().wall.since(failed) < HOLD_MAX {
+            SendDecision::Wait
+        } else {
+            SendDecision::Send
+        }
     }
 }
 

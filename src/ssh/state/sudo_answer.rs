@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use crate::secret::Secret;
 
 /// How long sudo's answer is remembered. This is longer than the 15 minutes over which `pam_faillock` counts failures.
-const VERDICT_LIFE: Duration = Duration::from_secs(60 * 60);
+const REMEMBERED_FOR: Duration = Duration::from_secs(60 * 60);
 
 /// How sudo has answered a login that wanted to become root.
 pub(crate) enum SudoAnswer {
@@ -19,34 +19,33 @@ pub(crate) enum SudoAnswer {
 
 /// sudo's last answer, if it was given within the last hour.
 #[derive(Default)]
-pub(crate) struct LastVerdict(Mutex<Option<Verdict>>);
+pub(crate) struct LastSudoAnswer(Mutex<Option<RememberedAnswer>>);
 
-struct Verdict {
+struct RememberedAnswer {
     password: Secret,
     until: Instant,
     refusal: Option<String>,
 }
 
-impl LastVerdict {
+impl LastSudoAnswer {
     pub(crate) fn set(&self, password: Secret, refusal: Option<String>) {
-        *self.0.lock() = Some(Verdict { password, until: Instant::now() + VERDICT_LIFE, refusal });
+        *self.0.lock() = Some(RememberedAnswer { password, until: Instant::now() + REMEMBERED_FOR, refusal });
     }
 
     pub(crate) fn exists(&self) -> bool {
-        self.0.lock().as_ref().is_some_and(|verdict| Instant::now() < verdict.until)
+        self.0.lock().as_ref().is_some_and(|answer| Instant::now() < answer.until)
     }
 
     /// Whether sudo has accepted or refused the login with this password. `None` if it has done neither.
     pub(crate) fn about(&self, password: &Secret) -> Option<SudoAnswer> {
-        let verdict = self.0.lock();
-        let verdict = verdict
-            .as_ref()
-            .filter(|verdict| verdict.password == *password && Instant::now() < verdict.until)?;
-        Some(verdict.refusal.clone().map_or(SudoAnswer::Accepted, SudoAnswer::Refused))
+        let answer = self.0.lock();
+        let answer =
+            answer.as_ref().filter(|answer| answer.password == *password && Instant::now() < answer.until)?;
+        Some(answer.refusal.clone().map_or(SudoAnswer::Accepted, SudoAnswer::Refused))
     }
 
-    /// Drops the verdict if it is about this password.
+    /// Drops the answer if it is about this password.
     pub(crate) fn forget(&self, password: &Secret) {
-        self.0.lock().take_if(|verdict| verdict.password == *password);
+        self.0.lock().take_if(|answer| answer.password == *password);
     }
 }
