@@ -140,25 +140,31 @@ pub(super) fn add(state: &mut State, cluster: &Name, mut entry: HistoryEntry) ->
     let number = row.count;
     entry.release.number = number;
     state.releases.by_cluster.insert(cluster.clone(), row);
-    let is_accepted = entry.status == ReleaseStatus::Accepted;
-    let spared = super::versioned::spared_entry(state, cluster, &entry.release);
-    let mut alike = 1;
+    keep_newest_entries(state, cluster, &entry);
+    make_room(state);
+    state.releases.history.insert((cluster.clone(), number), entry);
+    state.notify(Notice::Scaling(cluster.clone()));
+    number
+}
+
+/// Deletes a job's oldest entries, so that at most [`ENTRIES_MAX`] count towards the same limit as `new`. It also stores the entries of
+/// wanted releases that have none yet, so that they stay in the history after `new` has replaced them.
+fn keep_newest_entries(state: &mut State, cluster: &Name, new: &HistoryEntry) {
+    let is_accepted = new.status == ReleaseStatus::Accepted;
+    let spared = super::versioned::spared_entry(state, cluster, &new.release);
+    let mut counted = 1;
     for earlier in
-        history(state, cluster).into_iter().filter(|earlier| earlier.release.job == entry.release.job)
+        history(state, cluster).into_iter().filter(|earlier| earlier.release.job == new.release.job)
     {
         let key = (cluster.clone(), earlier.release.number);
-        let is_alike = (earlier.status == ReleaseStatus::Accepted) == is_accepted;
-        alike += usize::from(is_alike);
-        if is_alike && alike > ENTRIES_MAX && Some(key.1) != spared {
+        let shares_limit = (earlier.status == ReleaseStatus::Accepted) == is_accepted;
+        counted += usize::from(shares_limit);
+        if shares_limit && counted > ENTRIES_MAX && Some(key.1) != spared {
             state.releases.history.remove(&key);
         } else if !state.releases.history.contains(&key) {
             state.releases.history.insert_shared(key, earlier);
         }
     }
-    make_room(state);
-    state.releases.history.insert((cluster.clone(), number), entry);
-    state.notify(Notice::Scaling(cluster.clone()));
-    number
 }
 
 /// Returns the number of the newest accepted release whose values differ from those of `new`. It stays in the history, even if many runs
@@ -170,7 +176,8 @@ pub(super) fn last_different(state: &State, cluster: &Name, new: &Release) -> Op
     Some(own.find(|release| !release.has_values_like(new))?.number)
 }
 
-/// Returns the entry of the run that first made a release. That is an earlier entry if rollbacks have restored the release.
+/// Follows a chain of rollbacks back to the entry that first made the release. Returns `None` if `entry` is no rollback, or if the entry
+/// that it restored is gone.
 pub(super) fn original(state: &State, cluster: &Name, entry: &HistoryEntry) -> Option<Arc<HistoryEntry>> {
     std::iter::successors(restored_by(state, cluster, entry), |entry| restored_by(state, cluster, entry))
         .last()
@@ -209,18 +216,23 @@ pub(super) fn delete_orphans(state: &mut State) {
     }
 }
 
-/// The runs whose pins the history keeps: the newest ones that fit into its budget, and those that the planner may still accept.
-/// Records have their own budget.
+/// Returns the runs whose pinned files the history keeps.
 pub(super) fn pinning_runs(state: &State) -> BTreeSet<RunId> {
+    let mut runs = runs_pinned_within_budget(state);
+    runs.extend(runs_with_records(state));
+    runs
+}
+
+/// Returns the runs whose jobs asked for pinned files, as far as these fit into the history's budget. Newer releases come first, and
+/// abandoned ones last. An incomplete release is always included, because the planner may still accept it.
+fn runs_pinned_within_budget(state: &State) -> BTreeSet<RunId> {
     let entries = state.releases.history.iter().map(|(_, entry)| entry).filter(|entry| entry.was_pinned);
     let mut entries: Vec<_> = entries.collect();
     entries.sort_by_key(|entry| {
         (entry.status == ReleaseStatus::Abandoned, std::cmp::Reverse(entry.release.run))
     });
     let mut bytes = 0;
-    let unpinned = state.releases.history.iter().filter(|(_, entry)| !entry.was_pinned);
-    let is_record = |run: &RunId| state.releases.pins.get(run).is_some_and(|pins| pins.is_record);
-    let mut runs = BTreeSet::from_iter(unpinned.map(|(_, entry)| entry.release.run).filter(is_record));
+    let mut runs = BTreeSet::new();
     for entry in entries {
         bytes += state.releases.pins.get(&entry.release.run).map_or(0, |pins| pins.bytes());
         if bytes <= RELEASE_HISTORY_BYTES || entry.status == ReleaseStatus::Incomplete {
@@ -228,4 +240,12 @@ pub(super) fn pinning_runs(state: &State) -> BTreeSet<RunId> {
         }
     }
     runs
+}
+
+/// Returns the runs whose files were recorded for a rollback, although their jobs have no `pin_files`. These files have their own budget.
+fn runs_with_records(state: &State) -> impl Iterator<Item = RunId> {
+    let unpinned = state.releases.history.iter().filter(|(_, entry)| !entry.was_pinned);
+    unpinned
+        .map(|(_, entry)| entry.release.run)
+        .filter(|run| state.releases.pins.get(run).is_some_and(|pins| pins.is_record))
 }
