@@ -10,7 +10,8 @@ use tokio::process::Command;
 
 use rscaler_sandbox::{Confinement, Process, Script};
 
-/// Waits until the directory belongs to the program's user, which is known only after the start.
+/// This script waits for a line of input, and then runs the program. [`Download::run`] sends the line after it has given the directory
+/// to the sandbox's user, who is known only once the sandbox has started.
 const WAIT: &str = r#"read -r _ && exec "$@" </dev/null 2>&1"#;
 /// How much of the end of the output is the reason for a failure.
 const QUOTED_BYTES_MAX: usize = 700;

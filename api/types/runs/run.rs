@@ -206,7 +206,7 @@ pub struct Run {
     pub created: Time,
     /// When the run ended; absent while it is running.
     pub finished: Option<Time>,
-    /// The version of each project that its steps work in. One that has to be fetched is added when that has happened.
+    /// The version of each project that the run's steps work in. A project that must be fetched is listed once it has been fetched.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub projects: Vec<crate::UsedProject>,
     /// The job whose steps it has.
@@ -216,7 +216,7 @@ pub struct Run {
     /// With `job`: the values, the ref, the tags and check mode that it was started with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_with: Option<JobRequest>,
-    /// With `job`: the hosts that its start has chosen, unless it is for all.
+    /// With `job`: the hosts that the run was limited to when it was started. It is absent if the run is for all hosts of the job.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub narrowed_to: Option<Narrowing>,
     /// For a rollback or a promotion: the release that it installs.
@@ -246,7 +246,8 @@ pub struct Run {
     /// How many more there were.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub more_left_out: Option<u32>,
-    /// For each step, the fields of its action that its `details` lack. Only with these, and only if a step has such a field.
+    /// For each step, the fields of its action that its `details` leave out. The list is present only if the steps have `details`, and
+    /// at least one step has such a field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub more_details: Vec<HostOptions>,
     /// Whether the new machines of its cluster get what it has done, in a sentence. Only if that is in question.

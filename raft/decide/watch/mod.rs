@@ -21,7 +21,7 @@
 //! `aggregate` is over the cluster: over its series), however many nodes report. A sample by itself costs one lookup.
 //!
 //! A query or push counter may have series of the whole cluster. Each is a subject without a node. For missing data it counts as a
-//! series of every node, and so it does for `match: all` if it has no instance, or the condition names that.
+//! series of every node. For `match: all` it counts as one only if it has no instance, or if the condition names its instance.
 //!
 //! # Time
 //! Triggers go by the time at which samples were measured. A sample is not evaluated if it is not newer than the last one of

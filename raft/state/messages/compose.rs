@@ -66,10 +66,12 @@ impl State {
         if is_about_receiver || !self.is_receiver_of_built_in(receiver, alert) {
             return false;
         }
-        // `ALERT_UNTOLD` warns that the routes drop an alert, so the routes must not drop the warning too.
-        self.is_routed(receiver, alert)
-            || name.as_str() == ALERT_UNTOLD
-                && !self.settings().notify.iter().any(|named| self.is_routed(named, alert))
+        if self.is_routed(receiver, alert) {
+            return true;
+        }
+        // If no route takes an alert of `ALERT_UNTOLD`, ignore the routes. It warns that they drop alerts, so they must not drop it too.
+        name.as_str() == ALERT_UNTOLD
+            && !self.settings().notify.iter().any(|named| self.is_routed(named, alert))
     }
 
     /// Whether the settings name this receiver, or it belongs to the failing trigger that the alert is about.

@@ -56,7 +56,8 @@ fn after_catch_up(state: &mut State, cluster: &Name, run: &Run, entry: &HistoryE
 
 fn differs_from_recorded_result(state: &State, entry: &HistoryEntry, step: &RunStep, host: &Name) -> bool {
     let Some((variable, value)) = result_as_input(state, entry, step, host) else { return false };
-    // A value that differed from host to host has no record, and is probably meant to differ on a new host, too.
+    // Return false if the release has stored no value for the variable. It stores none if the value differed from host to host, and
+    // such a value is probably meant to differ on a new host, too.
     entry.release.results.get(variable).is_some_and(|recorded| *recorded != value)
 }
 

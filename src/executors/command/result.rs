@@ -1,6 +1,7 @@
 //! Stores what a script prints for later steps. A secret result is sealed, and kept out of the task's output.
 //!
-//! The node holds the standard output until it is stored ([`Hold`]). So any attempt gets all of it, whichever has started the script.
+//! The node holds the standard output until it is stored ([`Hold`]). So an attempt gets all of it, even if an earlier attempt
+//! has started the script.
 
 use std::time::Duration;
 
@@ -125,14 +126,14 @@ impl ScriptAttempt<'_> {
             && let Some(printed) = self.whole_stdout(result).await
             && !self.keep_stdout(Some(printed)).await
         {
-            // Another attempt may have the task now, and needs the output.
+            // Keep the output on the node, because another attempt may have the task now.
             return ended;
         }
         self.delete_held(&result.hold).await;
         ended
     }
 
-    /// Called before a script starts, which must not get the result of an earlier try. Returns false if the report is refused.
+    /// Clears the stored result of an earlier try before a script starts. Returns false if the report is refused.
     pub(super) async fn forget_result(&self) -> bool {
         !self.has_file(RESULT_FILE) || self.keep_stdout(None).await
     }
@@ -178,7 +179,7 @@ impl ScriptAttempt<'_> {
             Ok(secret) if secret.is_empty() => no_secret_result(exit_code, &SecretResultError::Empty),
             Ok(secret) => match self.seal(&secret).await {
                 Ok(()) => ended,
-                // Another attempt may have the task now, and needs the output.
+                // Keep the output on the node, because another attempt may have the task now.
                 Err(error) => return no_secret_result(exit_code, &error),
             },
             // An earlier attempt may have come this far.

@@ -47,7 +47,8 @@ pub struct JvmCounter {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 struct JvmRule {
-    /// A regular expression of Java for a part of `domain<key=value, key=value><composite>attribute: value`. By default everything.
+    /// The rule applies to a value if this Java regular expression matches any part of
+    /// `domain<key=value, key=value><composite>attribute: value`. Without a pattern, it applies to every value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pattern: Option<String>,
     /// The name of the metric. By default it is made of the domain, the first key's value and the attribute.

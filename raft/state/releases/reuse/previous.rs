@@ -142,7 +142,8 @@ fn check_is_last_change(
 ) -> Result<(), NoPrevious> {
     let mut own = history.iter().filter(|entry| entry.release.job == wanted.job);
     if let Some(newest) = own.next() {
-        // If a rollback restored the release that was already wanted, it has undone an unfinished release.
+        // Refuse if the newest entry was not accepted, or is a rollback to the release that the cluster already wanted. In both cases
+        // the last change was a release that did not finish.
         let target = rollback_target(newest);
         let has_restored = target.is_some()
             && own.find(|entry| entry.status == ReleaseStatus::Accepted).map(|entry| entry.release.number)

@@ -52,7 +52,8 @@ pub(in crate::routes::resources) fn of_unchanged<'a>(future: &'a Future<'a>, job
     (0..job.steps.len()).flat_map(|position| super::in_step(position, placed.warnings(position))).collect()
 }
 
-/// The warnings for the steps of a run, with the hosts as they are now. `None` if the job may have other steps by now.
+/// Returns the warnings for the steps of a run, with the hosts as they are now. Returns `None` if the run has no job, if it installs an
+/// earlier release, or if its job was edited or deleted since, because the job's steps may then differ from the run's.
 pub(super) fn of_steps(state: &State, run: &Run) -> Option<Vec<String>> {
     let started = run.job.as_ref().filter(|job| job.choices.source.is_none())?;
     let object = state.object(Kind::Job, &started.name).filter(|job| job.meta.updated <= run.created)?;
@@ -348,7 +349,8 @@ pub(crate) fn unstopped_batches(action: &Action) -> Option<String> {
     })
 }
 
-/// The text of a playbook or a Fabric script, which is empty if a file has it. `None` for other actions.
+/// Returns the text of an action's playbook or Fabric script, or an empty string if the action does not contain that text itself.
+/// Returns `None` for other kinds of action.
 fn tool_source(action: &Action) -> Option<&str> {
     let playbook = action.kind.playbook().map(|ansible| &ansible.playbook);
     match playbook.or(action.kind.fabric().map(|fabric| &fabric.fabfile))? {

@@ -1,4 +1,4 @@
-//! The measures of a condition that need not be saved, or even complete.
+//! Finds the *measures* of a trigger's condition: the values that its graph shows. The trigger need not be saved, or even complete.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -40,11 +40,11 @@ struct MeasuresQuestion {
     /// With `when`: how the series of the cluster are combined.
     #[serde(default)]
     aggregate: Aggregate,
-    /// At most 100, and exactly one with `when`. Default: all clusters.
+    /// The trigger's clusters: at most 100, and exactly one with `when`. Default: all clusters.
     #[serde(default)]
     #[schema(value_type = Vec<String>)]
     clusters: Vec<Name>,
-    /// Takes `expr` for the condition of a step `verify` on this host.
+    /// If a host is given, `expr` is read as the condition of a `verify` step on that host.
     #[schema(value_type = Option<String>)]
     node: Option<Name>,
 }
@@ -52,7 +52,7 @@ struct MeasuresQuestion {
 /// What the graph of a trigger shows.
 #[derive(Serialize, ToSchema)]
 struct TriggerMeasures {
-    /// At least one.
+    /// The values that the graph shows. There is at least one.
     measures: Vec<TriggerMeasure>,
     /// The first 8 selectors of `expr` that are meant to find series.
     selectors: Vec<TriggerSelector>,
@@ -61,9 +61,9 @@ struct TriggerMeasures {
 /// A selector in the expression of a trigger.
 #[derive(Serialize, ToSchema)]
 struct TriggerSelector {
-    /// As it was written.
+    /// The selector as it was written.
     text: String,
-    /// With the clusters of the trigger.
+    /// The selector, limited to the trigger's clusters.
     expr: String,
 }
 

@@ -31,7 +31,8 @@ use super::{BlockInfo, BlockKey, Error, NewBlock};
 
 /// A segment of this size gets no more blocks.
 const SEGMENT_BYTES: u32 = if cfg!(test) { 256 << 10 } else { 32 << 20 };
-/// Blocks are collected in memory up to this size. Larger frames have a smaller index, and are read faster at the start.
+/// New blocks are collected in memory up to this size, and then written as one frame. The store reads the index of every frame when it
+/// opens, so it opens faster if there are fewer frames.
 const FRAME_BYTES: usize = if cfg!(test) { 64 << 10 } else { 1 << 20 };
 const LIST: &str = "list";
 
