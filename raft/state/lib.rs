@@ -141,6 +141,7 @@ pub use runs::results::{RESULT_BYTES_MAX, RESULT_FILE, StepResult, has_unusable_
 pub use runs::retries::{retry_refusal, retry_steps};
 pub use runs::schedules::ScheduleProgress;
 pub use samples::cluster_readings::SCALING_COUNTER;
+pub use samples::markers::is_marked_unmeasured;
 pub use samples::may_have_cluster_series;
 pub use samples::sample_room::SampleRoom;
 pub use samples::servers;
@@ -162,6 +163,7 @@ pub use triggers::alerts::ActiveAlert;
 pub use triggers::criteria::criterion_of;
 pub use triggers::evaluations::RuleProgress;
 pub use triggers::listing::ALERTS_LISTED_MAX;
+pub use triggers::missing_samples::{Missing, why_missing};
 
 #[cfg(doc)]
 use rscaler_command::Command;

@@ -5,7 +5,7 @@ use rscaler_command::UNMEASURED;
 use rscaler_labels::{STALE, is_stale};
 use rscaler_model::{CounterSource, Name, Parse, SeriesId, Timestamp};
 use rscaler_series::labelled::TargetSeries;
-use rscaler_state::State;
+use rscaler_state::{State, is_marked_unmeasured};
 
 use super::plan::Job;
 use super::read_result::{Measured, ReadResult};
@@ -78,13 +78,18 @@ pub(super) fn find_series<'a>(
                 }
                 if is_labelled || is_gone(id) { STALE } else { UNMEASURED }
             }
-            // A failed reading has ended the series already, but its alert is still there.
-            None if !is_labelled && state.has_alert_on(id) && is_gone(id) => STALE,
+            None if !is_labelled && awaits_stale_marker(state, id) && is_gone(id) => STALE,
             None => continue,
         };
         markers.push(Measured { id: Some(id), value, ..Measured::default() });
     }
     markers
+}
+
+/// Whether a series has ended only because it was not measured, so that alerts still wait to learn whether it is gone. Older feature levels
+/// don't record the marker, so an alert that has outlasted the series counts too.
+fn awaits_stale_marker(state: &State, id: SeriesId) -> bool {
+    is_marked_unmeasured(state, id) || state.has_alert_on(id)
 }
 
 fn is_up_series(state: &State, id: SeriesId) -> bool {

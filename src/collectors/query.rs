@@ -96,8 +96,7 @@ impl Results {
             handle.read(|state| {
                 for (place, measured) in some {
                     // A query has no result for a host that is down, but that must not end the host's alerts.
-                    let is_down =
-                        measured.is_empty() && Name::new(place).is_ok_and(|node| !state.is_reached(&node));
+                    let is_down = measured.is_empty() && is_host_down(state, place);
                     let is_whole = is_whole && !is_down;
                     let ended = find_series(state, job, (place, tick), measured.iter_mut(), |id| {
                         is_whole && !unmeasured.contains(&id)
@@ -108,6 +107,12 @@ impl Results {
         }
         all.into_iter().flat_map(|(place, measured)| std::iter::repeat(place).zip(measured)).collect()
     }
+}
+
+/// Whether `place` is a host that peers read, and that does not answer. A host that only pushes samples has no checks, so it never counts
+/// as down.
+fn is_host_down(state: &State, place: &str) -> bool {
+    Name::new(place).is_ok_and(|node| state.checks_of(&node).next().is_some() && !state.is_reached(&node))
 }
 
 /// Evaluates the query. This blocks for at most the counter's timeout.

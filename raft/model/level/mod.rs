@@ -129,3 +129,5 @@ pub const ONE_CHECK: u16 = 13;
 pub const SERVER_OPTIONS: u16 = 13;
 /// A run can bring its own files, which belong to no project.
 pub const SENT_FILES: u16 = 13;
+/// The state records whether a series without labels has ended because it is gone, or because it was not measured.
+pub const UNMEASURED_SERIES: u16 = 13;

@@ -3,6 +3,7 @@
 pub(super) mod cluster_readings;
 pub(super) mod former_nodes;
 mod frozen;
+pub(super) mod markers;
 mod metadata;
 pub(super) mod sample_deletions;
 pub(super) mod sample_room;
@@ -194,6 +195,7 @@ impl State {
             !key.is_labelled() && (is_stale(row.value) || row.value.to_bits() == UNMEASURED.to_bits());
         if is_end {
             self.series.end(at, id, row.at);
+            versioned::record_marker(self, id, row.value);
         }
         is_end
     }
@@ -337,6 +339,7 @@ impl State {
         let expired = self.series.expire_abandoned(at, &retention, from, &deleted);
         self.globals.expire_next = expired.next;
         self.series_forgotten(&expired.series);
+        markers::forget_outdated(self, from, expired.next);
     }
 
     fn check_assignment(&self, node: &Name, epoch: u64) -> Result<(), Rejection> {

@@ -27,6 +27,8 @@ tables! {
         failing_readings: Table<(Name, Name), String> = Table::new(prefix::FAILING_READINGS),
         /// The hosts to which SSH fails.
         ssh_outages: Table<Name, SshOutage> = Table::new(prefix::SSH_OUTAGES),
+        /// A bitmap of the series whose last marker says that they were not measured; see [`super::markers`].
+        unmeasured: Table<u64, u64> = Table::new(prefix::UNMEASURED_SERIES),
     }
     derived {
         former_by_cluster: ByCluster,

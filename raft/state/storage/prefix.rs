@@ -89,3 +89,4 @@ pub(crate) const RECEIVERS: u8 = b'@';
 pub(crate) const OPINIONS: u8 = b'>';
 pub(crate) const FAILING_SCHEDULES: u8 = b'_';
 pub(crate) const SSH_OUTAGES: u8 = b'"';
+pub(crate) const UNMEASURED_SERIES: u8 = b'\'';

@@ -2,6 +2,7 @@
 
 use crate::State;
 use crate::samples::is_plugin;
+use crate::samples::markers::is_marked_unmeasured;
 use rscaler_decide::hold;
 use rscaler_model::{CounterSource, Name, SeriesId, Subject, Timestamp};
 use rscaler_series::labelled::write_set;
@@ -11,45 +12,61 @@ use rscaler_series::{KeyRef, Owner};
 /// PromQL sees a sample.
 const OUTLIVED_MS: i64 = 280_000;
 
+/// Why a series has no current sample.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Missing {
+    /// A complete reading lacks the series, or its counter or its host was removed.
+    Ended,
+    /// The series may still exist, but its readings have failed or have not arrived.
+    NoReading,
+    /// No reading is known to have failed, but the collector has marked the series as not measured, as it does for a `null` in JSON.
+    NoValue,
+}
+
+/// Says why a series has no current sample.
+///
+/// Both queries and `apply` rely on this rule, so a change of it needs a feature level.
+pub fn why_missing(state: &State, id: SeriesId) -> Missing {
+    let Some(has_failed) = has_reading_failed(state, id) else { return Missing::Ended };
+    let is_awaited = state.series.live_at(id).is_some_and(|last| !state.is_outlived(id, last));
+    if has_failed || is_awaited || state.lacks_good_up(id) {
+        Missing::NoReading
+    } else if is_marked_unmeasured(state, id) {
+        Missing::NoValue
+    } else {
+        Missing::Ended
+    }
+}
+
+/// Whether the last reading that should have yielded a series has failed. Returns `None` if no counter reads the series any more.
+fn has_reading_failed(state: &State, id: SeriesId) -> Option<bool> {
+    let key = state.series.key(id).filter(|key| !key.is_set_aside() && !state.series.is_former(id))?;
+    let name = Name::new(&key.counter).ok()?;
+    // If the counter was replaced by another type with the same name, no reading will end the old series, so it counts as gone.
+    let counter = state.counter(&name).filter(|counter| counter.is_labelled() == key.is_labelled())?;
+    match key.parts().owner() {
+        Owner::Node(node) => {
+            let node = Name::new(node).ok().filter(|node| state.is_measured(node, &name))?;
+            let check = state.checks_of(&node).find(|(of, _)| **of == name).map(|(_, check)| check);
+            let has_check_failed =
+                check.is_some_and(|check| check.failure.is_some() || check.plugin_alert(counter).is_some());
+            let is_query = matches!(counter.source, CounterSource::Query(_));
+            Some(has_check_failed || is_query && state.has_unreachable_check(&node))
+        }
+        Owner::Cluster(cluster) => {
+            let cluster = Name::new(cluster).ok().filter(|cluster| counter.covers(cluster))?;
+            Some(state.cluster_reading_failure(&name, &cluster).is_some())
+        }
+        Owner::FormerNode(..) => None,
+        Owner::None => Some(false),
+    }
+}
+
 impl State {
-    /// Whether a series without a current sample may still exist. Returns false if its counter or its host was removed, or if a complete
-    /// reading has ended the series.
-    ///
-    /// Both queries and `apply` rely on this rule, so a change of it needs a feature level.
+    /// Whether a series without a current sample may still exist, because its readings have failed or have not arrived. Returns false if
+    /// its counter or its host was removed, or if a successful reading has no value for it.
     pub fn is_unmeasured(&self, id: SeriesId) -> bool {
-        let Some(key) = self.series.key(id).filter(|key| !key.is_set_aside() && !self.series.is_former(id))
-        else {
-            return false;
-        };
-        let Some((name, counter)) =
-            Name::new(&key.counter).ok().and_then(|name| Some((name.clone(), self.counter(&name)?)))
-        else {
-            return false;
-        };
-        let has_failed = match key.parts().owner() {
-            Owner::Node(node) => {
-                let Some(node) = Name::new(node).ok().filter(|node| self.is_measured(node, &name)) else {
-                    return false;
-                };
-                let check = self.checks_of(&node).find(|(of, _)| **of == name).map(|(_, check)| check);
-                let is_query = matches!(counter.source, CounterSource::Query(_));
-                check.is_some_and(|check| check.failure.is_some() || check.plugin_alert(counter).is_some())
-                    || is_query && self.has_unreachable_check(&node)
-            }
-            Owner::Cluster(cluster) => {
-                let Some(cluster) = Name::new(cluster).ok().filter(|cluster| counter.covers(cluster)) else {
-                    return false;
-                };
-                self.cluster_reading_failure(&name, &cluster).is_some()
-            }
-            Owner::FormerNode(..) => return false,
-            Owner::None => false,
-        };
-        // If the counter was replaced by another type with the same name, no reading will end the old series, so it counts as gone.
-        counter.is_labelled() == key.is_labelled()
-            && (self.series.live_at(id).is_some_and(|last| !self.is_outlived(id, last))
-                || has_failed
-                || self.lacks_good_up(id))
+        why_missing(self, id) == Missing::NoReading
     }
 
     /// Whether the series `up` of the same target says that its last reading has failed.

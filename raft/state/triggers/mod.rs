@@ -16,7 +16,7 @@ pub(super) mod firing;
 pub(super) mod forget;
 pub(super) mod frozen;
 pub(crate) mod listing;
-mod missing_samples;
+pub(super) mod missing_samples;
 mod rate_limits;
 mod tables;
 pub(super) mod trigger_keys;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::built_in::TRIGGERS;
 use super::due::{self, DueRun};
+use super::missing_samples::{Missing, why_missing};
 use super::windows::{self, OpenWindows, WindowTarget};
 use super::{criteria, firing, missing_samples, watches};
 use crate::{State, incidents};
@@ -15,7 +16,8 @@ use rscaler_model::{
 };
 
 crate::versioned_rules! {
-    fn awaits_evidence(state: &State, series: SeriesId) -> bool = State::is_unmeasured;
+    fn awaits_evidence(state: &State, series: SeriesId) -> bool
+        = |state, series| why_missing(state, series) != Missing::Ended;
     fn watches_the_same(state: &State, one: &Trigger, other: &Trigger) -> bool = super::watches_the_same;
     fn ends_old_series(state: &State, before: &CounterSource, after: &CounterSource) -> bool
         = super::ends_old_series;

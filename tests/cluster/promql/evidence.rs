@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use rscaler_test_support::hosts::{Host, counter, node, profile, secret};
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::prometheus::Api;
 use rscaler_test_support::wait::until;
@@ -40,6 +41,20 @@ impl Exporter {
     }
 }
 
+fn with_expr(name: &str, expr: &str) -> Value {
+    json!({"kind": "trigger", "name": name, "expr": expr, "interval": "1s", "group_wait": "0s"})
+}
+
+/// A trigger that fires if `counter` is above 100.
+fn with_when(name: &str, counter: &str) -> Value {
+    let when = json!([{"counter": counter, "op": ">", "threshold": 100}]);
+    json!({"kind": "trigger", "name": name, "cluster": "web", "when": when, "group_wait": "0s"})
+}
+
+fn query_counter(name: &str, query: &str) -> Value {
+    json!({"kind": "counter", "name": name, "type": "query", "query": query, "interval": "1s", "clusters": ["web"]})
+}
+
 /// Waits for exactly these open incidents, each as its trigger, with `?` if it is not measured. Returns their numbers.
 async fn has_incidents(plane: &Plane, expected: &str) -> Vec<Value> {
     until(&format!("the incidents `{expected}`"), Duration::from_secs(60), || async {
@@ -69,18 +84,17 @@ async fn a_failed_scrape_and_a_typo_keep_an_alert_and_a_complete_reading_ends_it
     exporter.serve(full);
     let port = exporter.start();
     let plane = Plane::start(1).await;
-    let trigger = |name: &str, expr: &str| json!({"kind": "trigger", "name": name, "expr": expr, "interval": "1s", "group_wait": "0s"});
     let documents = json!([
         {"kind": "cluster", "name": "web"},
         {"kind": "node", "name": "web01", "cluster": "web", "hostname": "127.0.0.1"},
         {"kind": "counter", "name": "app", "type": "scrape", "url": format!("http://{{host}}:{port}/metrics"), "interval": "1s", "clusters": ["web"]},
         {"kind": "counter", "name": "all", "type": "record", "metric": "queue:sum", "expr": "sum(queue)", "interval": "1s"},
-        {"kind": "counter", "name": "each", "type": "query", "query": "queue", "interval": "1s", "clusters": ["web"]},
-        {"kind": "trigger", "name": "when", "cluster": "web", "when": [{"counter": "each", "op": ">", "threshold": 100}], "group_wait": "0s"},
-        trigger("direct", "queue > 100"),
-        trigger("recorded", "queue:sum > 100"),
+        query_counter("each", "queue"),
+        with_when("when", "each"),
+        with_expr("direct", "queue > 100"),
+        with_expr("recorded", "queue:sum > 100"),
         {"kind": "counter", "name": "primary", "type": "push", "clusters": ["web"]},
-        trigger("joined", "primary == 1 and on (node) queue > 100"),
+        with_expr("joined", "primary == 1 and on (node) queue > 100"),
     ]);
     plane.apply(&documents.to_string());
     plane
@@ -106,14 +120,14 @@ async fn a_failed_scrape_and_a_typo_keep_an_alert_and_a_complete_reading_ends_it
     exporter.serve(full);
     has_incidents(&plane, "direct joined recorded when").await;
 
-    plane.apply(&trigger("direct", "queeu > 100").to_string());
+    plane.apply(&with_expr("direct", "queeu > 100").to_string());
     has_incidents(&plane, "direct? joined recorded when").await;
     assert!(plane.cli_ok(&["incidents"]).contains("not measured since"));
-    plane.apply(&trigger("direct", "queue > 100").to_string());
+    plane.apply(&with_expr("direct", "queue > 100").to_string());
     has_incidents(&plane, "direct joined recorded when").await;
-    plane.apply(&trigger("direct", "other > 5 or queeu > 100").to_string());
+    plane.apply(&with_expr("direct", "other > 5 or queeu > 100").to_string());
     has_incidents(&plane, "direct? joined recorded when").await;
-    plane.apply(&trigger("direct", "queue > 100").to_string());
+    plane.apply(&with_expr("direct", "queue > 100").to_string());
     assert_eq!(has_incidents(&plane, "direct joined recorded when").await, first);
 
     exporter.serve(None);
@@ -122,6 +136,62 @@ async fn a_failed_scrape_and_a_typo_keep_an_alert_and_a_complete_reading_ends_it
     has_incidents(&plane, "").await;
     let story = plane.cli_ok(&["incidents", "show", &first[0].to_string()]);
     assert_eq!((story.matches("fired: ").count(), story.contains("recovered, after")), (1, true), "{story}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_null_keeps_the_alerts_of_all_forms_of_trigger_until_its_key_is_left_out() {
+    let host = Host::start();
+    let high = r#"{"mail": 500, "print": 1}"#;
+    let null = r#"{"mail": null, "print": 1}"#;
+    host.write("queues", high);
+    let plane = Plane::start(1).await;
+    let mut yaml = "{kind: cluster, name: web}\n".to_string() + &secret("key", &host.private_key());
+    yaml += &profile("ops", &host.user(), "key: {secret: key}");
+    yaml += &node("web01", &host, "ops");
+    yaml += &counter("queue", "cat \"$RSCALER_DIR/queues\"");
+    plane.apply(&(yaml + "parse: json\n"));
+    let documents = json!([
+        query_counter("longest", "max by (node) (queue)"),
+        with_expr("expr", "queue > 100"),
+        with_expr("query-expr", "longest > 100"),
+        with_when("when", "queue"),
+        with_when("query-when", "longest"),
+    ]);
+    plane.apply(&documents.to_string());
+    let firing = "expr query-expr query-when when";
+    let unmeasured = "expr? query-expr? query-when? when?";
+    let first = has_incidents(&plane, firing).await;
+
+    host.write("queues", null);
+    has_incidents(&plane, unmeasured).await;
+    host.write("queues", high);
+    assert_eq!(has_incidents(&plane, firing).await, first);
+
+    host.write("queues", null);
+    has_incidents(&plane, unmeasured).await;
+    host.write("queues", r#"{"print": 1}"#);
+    has_incidents(&plane, "").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_query_without_results_ends_the_alerts_of_a_host_that_only_pushes() {
+    let plane = Plane::start(1).await;
+    let documents = json!([
+        {"kind": "cluster", "name": "web"},
+        {"kind": "node", "name": "web01", "cluster": "web", "hostname": "127.0.0.1"},
+        {"kind": "counter", "name": "queue", "type": "push", "clusters": ["web"]},
+        query_counter("long", "queue > 100"),
+        with_expr("expr", "long > 100"),
+        with_when("when", "long"),
+    ]);
+    plane.apply(&documents.to_string());
+    for (length, incidents) in [(500, "expr when"), (1, "")] {
+        let sample = json!({"counter": "queue", "node": "web01", "v": length});
+        plane.post("samples", json!({"samples": [sample]})).await.unwrap();
+        has_incidents(&plane, incidents).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -10,7 +10,7 @@ use rscaler_promql::{Input, Inputs, Need, StorageError};
 use rscaler_state::State;
 
 use super::recording_rules::TracedInputs;
-use super::{Coverage, Measurement, PartialReading, measurement_of, reach_ms};
+use super::{Coverage, Measurement, Scope, measurement_of, reach_ms};
 use crate::results::locate;
 use crate::select::Selection;
 use crate::{LOOKBACK_MS, Querier, bounds};
@@ -353,7 +353,7 @@ fn freshness_of_source(
     let store = state.series();
     let lookback = Duration::from_millis(if counter.is_labelled() { LOOKBACK_MS.unsigned_abs() } else { 0 });
     let max_age = (counter.interval * INTERVALS).max(lookback);
-    let status = |id, coverage| measurement_of(state, id, coverage, PartialReading::CountsAsFailed);
+    let status = |id, coverage| measurement_of(state, id, coverage, Scope::WholeReading);
     let current_samples = series.iter().filter_map(|id| {
         let last = Timestamp(store.live_at(*id)?);
         let is_current =

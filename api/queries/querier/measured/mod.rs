@@ -5,15 +5,15 @@
 //! Otherwise it has *ended* if a successful reading lacks it, or if its host or counter was removed. In all other cases it was *not
 //! measured*, and a missing result proves nothing.
 //!
-//! Whether a series without samples has ended is decided by [`State::is_unmeasured`]. Triggers with `when` ask the same function in
-//! `apply`, so a change of that part needs a feature level.
+//! Whether a series without samples has ended is decided by [`why_missing`]. Triggers with `when` ask the same function in `apply`, so
+//! a change of that part needs a feature level.
 //!
 //! Two modules apply the rule to the series that an expression reads:
 //!
-//! | module | question | samples that it needs | a reading that fails in part |
+//! | module | question | samples that it needs | [`Scope`] |
 //! | --- | --- | --- | --- |
-//! | [`vanished`] | May an alert end? | those of the selector's range | is judged part by part |
-//! | [`freshness`] | Is a host's health or a scaling measure up to date? | one recent sample | counts as failed |
+//! | [`vanished`] | May an alert end? | those of the selector's range | each series |
+//! | [`freshness`] | Is a host's health or a scaling measure up to date? | one recent sample | the whole reading |
 //!
 //! A recording rule stores samples even if its inputs were not measured, so alerts and health checks also check those inputs
 //! ([`recording_rules`]). Scaling measures do not.
@@ -25,7 +25,7 @@ mod vanished;
 
 use rscaler_model::SeriesId;
 use rscaler_promql::Need;
-use rscaler_state::State;
+use rscaler_state::{Missing, State, why_missing};
 
 pub(crate) use self::freshness::{FreshnessQuery, FreshnessRule, LOG_LAG};
 pub use self::vanished::Vanished;
@@ -38,7 +38,7 @@ enum Measurement {
     Current,
     /// A successful reading lacks the series, or the series is no longer read.
     Ended,
-    /// The series may still exist, but its readings have failed or have not arrived.
+    /// The series may still exist, but its readings have failed, have not arrived, or have no value for it.
     NotMeasured,
 }
 
@@ -49,28 +49,30 @@ enum Coverage {
     Insufficient,
 }
 
-/// How to treat a reading of which only a part has failed, such as one of several JVMs.
+/// What must have succeeded for a missing series to count as ended.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum PartialReading {
-    /// The reading ends no series.
-    CountsAsFailed,
-    /// The reading ends the series that are missing from its successful parts.
-    JudgedByPart,
+enum Scope {
+    /// The whole reading. If a part of it fails, such as one of several JVMs, it ends no series. If it succeeds, it ends all series for
+    /// which it has no value, so that an idle host whose latency is `null` still counts as measured.
+    WholeReading,
+    /// The part of the reading that yields the series, whatever happened to the other parts.
+    EachSeries,
 }
 
 /// Says whether a series is current, has ended, or was not measured.
-fn measurement_of(state: &State, id: SeriesId, coverage: Coverage, partial: PartialReading) -> Measurement {
+fn measurement_of(state: &State, id: SeriesId, coverage: Coverage, scope: Scope) -> Measurement {
     // If the target is down, even a recent sample dates from before the outage.
     if coverage == Coverage::Sufficient && !state.is_target_down(id) {
         return Measurement::Current;
     }
-    if !state.is_unmeasured(id) {
-        return Measurement::Ended;
-    }
-    if partial == PartialReading::JudgedByPart && partial_readings::has_ended_in_successful_part(state, id) {
-        return Measurement::Ended;
-    }
-    Measurement::NotMeasured
+    let has_ended = match why_missing(state, id) {
+        Missing::Ended => true,
+        Missing::NoValue => scope == Scope::WholeReading,
+        Missing::NoReading => {
+            scope == Scope::EachSeries && partial_readings::has_ended_in_successful_part(state, id)
+        }
+    };
+    if has_ended { Measurement::Ended } else { Measurement::NotMeasured }
 }
 
 /// How far back a selector with this need sees samples.

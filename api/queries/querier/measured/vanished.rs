@@ -9,7 +9,7 @@ use rscaler_promql::{Input, Inputs, Need, Samples, SeriesSet, Storage, StorageEr
 use rscaler_state::State;
 
 use super::recording_rules::TracedInputs;
-use super::{Coverage, Measurement, PartialReading, measurement_of, reach_ms};
+use super::{Coverage, Measurement, Scope, measurement_of, reach_ms};
 use crate::read::{Part, Selected};
 use crate::select::Selection;
 use crate::{Querier, bounds};
@@ -187,11 +187,9 @@ impl Facts {
         let interval_ms = definition.interval.as_millis() as i64;
         let delay_ms = interval_ms + definition.timeout.as_millis() as i64 + QUEUED_MS_MAX;
         let last_ms = state.series().latest(id)?.0;
-        let with_samples = measurement_of(state, id, Coverage::Sufficient, PartialReading::JudgedByPart);
+        let with_samples = measurement_of(state, id, Coverage::Sufficient, Scope::EachSeries);
         let without_samples = match with_samples {
-            Measurement::Current => {
-                measurement_of(state, id, Coverage::Insufficient, PartialReading::JudgedByPart)
-            }
+            Measurement::Current => measurement_of(state, id, Coverage::Insufficient, Scope::EachSeries),
             // The target is down, so the samples make no difference.
             Measurement::Ended | Measurement::NotMeasured => with_samples,
         };
