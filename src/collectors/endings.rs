@@ -1,6 +1,8 @@
 //! Ends the series that are missing from a reading. The state records which series are live, so any peer may have made the previous
 //! reading.
 
+use std::collections::BTreeSet;
+
 use rscaler_command::UNMEASURED;
 use rscaler_labels::{STALE, is_stale};
 use rscaler_model::{CounterSource, Name, Parse, SeriesId, Timestamp};
@@ -101,7 +103,7 @@ pub(super) struct Completeness {
     is_whole: bool,
     whole_jvms: Vec<Name>,
     /// The paths at which a JSON document has `null`.
-    nulls: Vec<String>,
+    nulls: BTreeSet<String>,
     /// A series that has had a sample since this time is not considered gone, because the reading may only have skipped it.
     quiet_since_ms: i64,
 }
@@ -121,7 +123,7 @@ impl Completeness {
         Completeness {
             is_whole: is_whole && read.problem().is_none(),
             whole_jvms: if is_whole { read.whole_jvms.clone() } else { Vec::new() },
-            nulls: read.nulls.clone(),
+            nulls: read.nulls.iter().cloned().collect(),
             quiet_since_ms: tick.0 - skipped_intervals * job.interval_ms(),
         }
     }
@@ -131,12 +133,12 @@ impl Completeness {
         let instance = store.key(id).and_then(|key| key.instance.as_deref()).unwrap_or_default();
         let jvm = store.key(id).and_then(|key| key.jvm.as_deref());
         (self.is_whole || self.whole_jvms.iter().any(|whole_jvm| Some(whole_jvm.as_str()) == jvm))
-            && !self.nulls.iter().any(|path| is_within(instance, path))
+            && !paths_to(instance).any(|path| self.nulls.contains(path))
             && store.latest(id).is_none_or(|(at, _)| at < self.quiet_since_ms)
     }
 }
 
-/// Whether `instance` is the dotted `path` itself, or lies below it.
-fn is_within(instance: &str, path: &str) -> bool {
-    instance.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+/// Returns a dotted path and all paths above it: `a`, `a.b` and `a.b.c` for `a.b.c`.
+fn paths_to(instance: &str) -> impl Iterator<Item = &str> {
+    instance.match_indices('.').map(|(end, _)| &instance[..end]).chain([instance])
 }

@@ -162,3 +162,5 @@ impl Collectors {
 
 #[cfg(test)]
 mod collectors_test;
+#[cfg(test)]
+mod query_test;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rscaler_handle::Handle;
-use rscaler_labels::{Labels, STALE};
+use rscaler_labels::{Labels, NAME, STALE};
 use rscaler_model::{
     ClusterSelector, Name, QueryCounter, QueryScope, SeriesId, SeriesKey, Timestamp, cluster_of_place,
     cluster_place,
@@ -194,7 +194,7 @@ fn hold_back_unmeasured(
     let Ok(query) = Query::parse(&counter.query) else { return Ok(()) };
     // Allow some lag, because a sample may have arrived since the evaluation.
     let lag_ms = job.interval_ms().max(job.timeout.as_millis() as i64);
-    let found = querier.find_unmeasured(&query.inputs(), (tick.0, lag_ms), &vanished)?;
+    let found = querier.find_unmeasured_of_counter(&query.inputs(), (tick.0, lag_ms), &vanished)?;
     results.unmeasured = ids.into_iter().zip(found).filter_map(|(id, missing)| missing.map(|_| id)).collect();
     let keys: Vec<Key> = handle.read(|state| {
         results.unmeasured.iter().filter_map(|id| Some(key_of(state.series().key(*id)?))).collect()
@@ -209,8 +209,7 @@ fn key_of(key: &SeriesKey) -> Key {
     (Arc::clone(&key.node), key.jvm.clone(), key.instance.clone())
 }
 
-/// Returns the counter's series whose alerts would end, because they are missing from `values` or have a healthy value there. Of their
-/// labels, only the node is still known.
+/// Returns the counter's series whose alerts would end, because they are missing from `values` or have a healthy value there.
 fn lost_alerts(
     handle: &Handle,
     job: &Job,
@@ -238,7 +237,11 @@ fn lost_alert(state: &State, id: SeriesId, values: &BTreeMap<Key, f64>) -> Optio
     let value = values.get(&key_of(key));
     let is_lost = value.is_none_or(|value| state.would_clear(id, *value));
     let node = key.parts().owner().node().map(|node| ("node", node));
-    is_lost.then_some((id, Vanished { labels: Labels::new(node), seen_ms: state.series().latest(id)?.0 }))
+    let own = key.parts().labels().filter(|(name, _)| *name != NAME);
+    is_lost.then_some((
+        id,
+        Vanished { labels: Labels::new(own.chain(node)), seen_ms: state.series().latest(id)?.0 },
+    ))
 }
 
 /// Returns the places of a cluster's nodes and of the cluster itself, in ascending order.

@@ -12,16 +12,14 @@ const IDS_PER_ROW: u32 = u64::BITS;
 
 /// Whether a series has ended, and its collector's last marker says that it was not measured.
 pub fn is_marked_unmeasured(state: &State, id: SeriesId) -> bool {
-    bits_of_row(state, row_of(id)) & bit_of(id) != 0 && has_ended(state, id)
+    bits_of_row(state, row_of(id)) & bit_of(id) != 0 && awaits_reading(state, id)
 }
 
 /// Records the marker that a series has just received.
-///
-/// A marker for a pushed series proves nothing, because an agent sends the same marker if a series is gone and if its target is down.
 pub(super) fn record(state: &mut State, id: SeriesId, marker: f64) {
     let row = row_of(id);
     let bits = bits_of_row(state, row);
-    let is_unmeasured = marker.to_bits() == UNMEASURED.to_bits() && !is_pushed(state, id);
+    let is_unmeasured = marker.to_bits() == UNMEASURED.to_bits() && awaits_reading(state, id);
     set_row(state, row, if is_unmeasured { bits | bit_of(id) } else { bits & !bit_of(id) });
 }
 
@@ -33,18 +31,17 @@ pub(super) fn forget_outdated(state: &mut State, from: SeriesId, until: Option<S
         state.samples.unmeasured.range(range).map(|(row, bits)| (*row, **bits)).collect();
     for (row, bits) in rows {
         let marked = ids_of_row(row).filter(|id| bits & bit_of(*id) != 0);
-        let kept = marked.filter(|id| has_ended(state, *id)).map(bit_of).sum();
+        let kept = marked.filter(|id| awaits_reading(state, *id)).map(bit_of).sum();
         set_row(state, row, kept);
     }
 }
 
-fn has_ended(state: &State, id: SeriesId) -> bool {
-    state.series.key(id).is_some() && state.series.live_at(id).is_none()
-}
-
-fn is_pushed(state: &State, id: SeriesId) -> bool {
+/// Whether a series has ended, and peers read its counter. The marker of a pushed series proves nothing, because an agent sends the same
+/// marker if a series is gone and if its target is down.
+fn awaits_reading(state: &State, id: SeriesId) -> bool {
     let name = state.series.key(id).and_then(|key| Name::new(&key.counter).ok());
-    name.and_then(|name| state.counter(&name)).is_some_and(|counter| counter.source == CounterSource::Push)
+    let counter = name.and_then(|name| state.counter(&name));
+    state.series.live_at(id).is_none() && counter.is_some_and(|counter| counter.source != CounterSource::Push)
 }
 
 fn row_of(id: SeriesId) -> u64 {
@@ -135,6 +132,14 @@ mod tests {
             assert_eq!(why_missing(&driver.state, FIRST), Missing::Ended);
             assert!(driver.state.samples.unmeasured.is_empty());
         }
+    }
+
+    #[test]
+    fn a_marker_ends_when_peers_no_longer_read_the_counter() {
+        let mut driver = with_collected_counter(Driver::with_peers(1));
+        store(&mut driver, &[9.0, UNMEASURED]);
+        driver.put("load1", counter(10));
+        assert_eq!(why_missing(&driver.state, FIRST), Missing::Ended);
     }
 
     #[test]

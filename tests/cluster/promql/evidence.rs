@@ -55,6 +55,19 @@ fn query_counter(name: &str, query: &str) -> Value {
     json!({"kind": "counter", "name": name, "type": "query", "query": query, "interval": "1s", "clusters": ["web"]})
 }
 
+/// Starts a peer whose counter `queue` reads the file `queues` of a host. The file begins with `document`.
+async fn with_json_counter(document: &str) -> (Host, Plane) {
+    let host = Host::start();
+    host.write("queues", document);
+    let plane = Plane::start(1).await;
+    let mut yaml = "{kind: cluster, name: web}\n".to_string() + &secret("key", &host.private_key());
+    yaml += &profile("ops", &host.user(), "key: {secret: key}");
+    yaml += &node("web01", &host, "ops");
+    yaml += &counter("queue", "cat \"$RSCALER_DIR/queues\"");
+    plane.apply(&(yaml + "parse: json\n"));
+    (host, plane)
+}
+
 /// Waits for exactly these open incidents, each as its trigger, with `?` if it is not measured. Returns their numbers.
 async fn has_incidents(plane: &Plane, expected: &str) -> Vec<Value> {
     until(&format!("the incidents `{expected}`"), Duration::from_secs(60), || async {
@@ -141,16 +154,9 @@ async fn a_failed_scrape_and_a_typo_keep_an_alert_and_a_complete_reading_ends_it
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_null_keeps_the_alerts_of_all_forms_of_trigger_until_its_key_is_left_out() {
-    let host = Host::start();
     let high = r#"{"mail": 500, "print": 1}"#;
     let null = r#"{"mail": null, "print": 1}"#;
-    host.write("queues", high);
-    let plane = Plane::start(1).await;
-    let mut yaml = "{kind: cluster, name: web}\n".to_string() + &secret("key", &host.private_key());
-    yaml += &profile("ops", &host.user(), "key: {secret: key}");
-    yaml += &node("web01", &host, "ops");
-    yaml += &counter("queue", "cat \"$RSCALER_DIR/queues\"");
-    plane.apply(&(yaml + "parse: json\n"));
+    let (host, plane) = with_json_counter(high).await;
     let documents = json!([
         query_counter("longest", "max by (node) (queue)"),
         with_expr("expr", "queue > 100"),
@@ -171,6 +177,16 @@ async fn a_null_keeps_the_alerts_of_all_forms_of_trigger_until_its_key_is_left_o
     host.write("queues", null);
     has_incidents(&plane, unmeasured).await;
     host.write("queues", r#"{"print": 1}"#);
+    has_incidents(&plane, "").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_null_does_not_keep_the_alert_of_another_key_behind_a_query_counter() {
+    let (host, plane) = with_json_counter(r#"{"mail": 500, "print": 1}"#).await;
+    plane.apply(&json!([query_counter("copy", "queue"), with_when("when", "copy")]).to_string());
+    has_incidents(&plane, "when").await;
+    host.write("queues", r#"{"mail": 1, "print": null}"#);
     has_incidents(&plane, "").await;
 }
 

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use rscaler_labels::{Labels, Matcher, NAME};
 use rscaler_model::{CounterSource, DAY, Name, SeriesId, Sign, Timestamp};
-use rscaler_promql::{Input, Inputs, Need, StorageError};
+use rscaler_promql::{Input, Inputs, StorageError};
 use rscaler_state::State;
 
 use super::recording_rules::TracedInputs;
-use super::{Coverage, Measurement, Scope, measurement_of, reach_ms};
+use super::{Coverage, Measurement, Scope, measurement_of, range_ms};
 use crate::results::locate;
 use crate::select::Selection;
 use crate::{LOOKBACK_MS, Querier, bounds};
@@ -271,10 +271,6 @@ impl Querier {
         }
         Ok(sources)
     }
-}
-
-fn range_ms(input: &Input) -> i64 {
-    input.kept_ms + if input.need == Need::Latest { 0 } else { reach_ms(input.need) }
 }
 
 /// Widens a selector to all series of its metric and its job. A selector without a metric stays as it is.

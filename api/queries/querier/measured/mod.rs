@@ -24,7 +24,7 @@ mod recording_rules;
 mod vanished;
 
 use rscaler_model::SeriesId;
-use rscaler_promql::Need;
+use rscaler_promql::{Input, Need};
 use rscaler_state::{Missing, State, why_missing};
 
 pub(crate) use self::freshness::{FreshnessQuery, FreshnessRule, LOG_LAG};
@@ -83,4 +83,9 @@ pub(crate) fn reach_ms(need: Need) -> i64 {
             length_ms
         }
     }
+}
+
+/// How long a selector's result may last after its series has ended with a stale marker.
+fn range_ms(input: &Input) -> i64 {
+    input.kept_ms + if input.need == Need::Latest { 0 } else { reach_ms(input.need) }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use rscaler_model::{Counter, CounterSource, Kind, Name};
 use rscaler_promql::{Input, Inputs, Query};
 
+use super::range_ms;
 use crate::Querier;
 
 /// The most nested rules through which a series is traced back.
@@ -19,11 +20,21 @@ pub(super) struct TracedInputs {
     depth: usize,
     /// How long a sample of these inputs may take to pass through those rules.
     pub(super) lag_ms: i64,
+    /// How much longer than a result of these inputs the outermost result may last, because of that lag and of the ranges over the rules.
+    pub(super) outlasted_ms: i64,
+    /// Whether a query counter lies between these inputs and the result, so that the result's `instance` combines several labels.
+    pub(super) is_behind_query_counter: bool,
 }
 
 impl TracedInputs {
     pub(super) fn outermost(inputs: &Inputs) -> TracedInputs {
-        TracedInputs { inputs: inputs.clone(), depth: 0, lag_ms: 0 }
+        TracedInputs {
+            inputs: inputs.clone(),
+            depth: 0,
+            lag_ms: 0,
+            outlasted_ms: 0,
+            is_behind_query_counter: false,
+        }
     }
 }
 
@@ -45,13 +56,20 @@ impl Querier {
             CounterSource::Record(record) => {
                 (&record.rule.expr, record.rule.offset, object.meta.labels.keys().cloned().collect())
             }
-            CounterSource::Query(query) => (&query.query, Duration::ZERO, vec!["instance".to_string()]),
+            CounterSource::Query(query) => (&query.query, Duration::ZERO, Vec::new()),
             _ => return None,
         };
         let mut inputs = Query::parse(expr).ok()?.inputs();
         inputs.selectors.iter_mut().for_each(|input| input.nest_in(selector));
         inputs.made_labels.extend(made_labels.into_iter().chain(outer.inputs.made_labels.iter().cloned()));
         let own_lag_ms = (definition.interval * 2 + offset).as_millis() as i64 + STORED_MS_MAX;
-        Some(TracedInputs { inputs, depth: outer.depth + 1, lag_ms: outer.lag_ms + own_lag_ms })
+        let is_query_counter = matches!(definition.source, CounterSource::Query(_));
+        Some(TracedInputs {
+            inputs,
+            depth: outer.depth + 1,
+            lag_ms: outer.lag_ms + own_lag_ms,
+            outlasted_ms: outer.outlasted_ms + own_lag_ms + range_ms(selector),
+            is_behind_query_counter: outer.is_behind_query_counter || is_query_counter,
+        })
     }
 }

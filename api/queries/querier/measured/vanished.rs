@@ -12,7 +12,7 @@ use super::recording_rules::TracedInputs;
 use super::{Coverage, Measurement, Scope, measurement_of, reach_ms};
 use crate::read::{Part, Selected};
 use crate::select::Selection;
-use crate::{Querier, bounds};
+use crate::{Querier, bounds, instance_name};
 
 /// A series has a gap if this many of its intervals have no sample.
 const GAP_INTERVALS: i64 = 3;
@@ -38,12 +38,12 @@ struct Search<'a> {
 
 impl Search<'_> {
     /// Returns the indexes of the results that are not settled yet and may have come from `series`: none of their labels contradicts it.
-    fn related(&self, series: &Labels, input: &Input, made: &BTreeSet<String>) -> Vec<usize> {
+    fn related(&self, series: &Labels, input: &Input, traced: &TracedInputs) -> Vec<usize> {
         let node = series.get("node");
         let is_related = |at: &usize| {
-            self.missing[*at].is_none() && may_come_from(&self.vanished[*at].labels, series, input, made)
+            self.missing[*at].is_none() && may_come_from(&self.vanished[*at].labels, series, input, traced)
         };
-        if node.is_empty() || !is_inherited("node", input, made) {
+        if node.is_empty() || !is_inherited("node", input, traced) {
             return (0..self.vanished.len()).filter(is_related).collect();
         }
         let candidates = [node, ""].into_iter().filter_map(|name| self.by_node.get(name)).flatten();
@@ -52,15 +52,26 @@ impl Search<'_> {
 }
 
 /// Whether the series has the same value, or none, for each label that the result inherits.
-fn may_come_from(result: &Labels, series: &Labels, input: &Input, made: &BTreeSet<String>) -> bool {
-    result
-        .iter()
-        .all(|(name, value)| ["", value].contains(&series.get(name)) || !is_inherited(name, input, made))
+fn may_come_from(result: &Labels, series: &Labels, input: &Input, traced: &TracedInputs) -> bool {
+    result.iter().filter(|(name, _)| is_inherited(name, input, traced)).all(|(name, value)| {
+        if name == "instance" && traced.is_behind_query_counter {
+            may_be_stored_as(series, value)
+        } else {
+            ["", value].contains(&series.get(name))
+        }
+    })
 }
 
-/// Whether a result gets this label from the series of `input`. `made` has the labels that the query creates itself.
-fn is_inherited(label: &str, input: &Input, made: &BTreeSet<String>) -> bool {
-    label != NAME && !made.contains(label) && input.is_tied_by(label)
+/// Whether a query counter may store a result of `series` under this instance; see [`crate::results::key`]. That says nothing about the
+/// series if its own instance only repeats its host, or if the stored instance is a selector of several labels.
+fn may_be_stored_as(series: &Labels, stored: &str) -> bool {
+    let own = series.get("instance");
+    ["", series.get("node")].contains(&own) || stored.starts_with('{') || instance_name(own) == stored
+}
+
+/// Whether a result gets this label from the series of `input`, and not from the query itself.
+fn is_inherited(label: &str, input: &Input, traced: &TracedInputs) -> bool {
+    label != NAME && !traced.inputs.made_labels.contains(label) && input.is_tied_by(label)
 }
 
 impl Querier {
@@ -73,6 +84,30 @@ impl Querier {
     pub fn find_unmeasured(
         &self,
         inputs: &Inputs,
+        times: (i64, i64),
+        vanished: &[Vanished],
+    ) -> Result<Vec<Option<Labels>>, StorageError> {
+        self.search_unmeasured(TracedInputs::outermost(inputs), times, vanished)
+    }
+
+    /// Like [`Querier::find_unmeasured`], for the query of a query counter. `vanished` has the labels of the counter's stored series.
+    ///
+    /// # Errors
+    /// The store fails, or the time is up.
+    pub fn find_unmeasured_of_counter(
+        &self,
+        inputs: &Inputs,
+        times: (i64, i64),
+        vanished: &[Vanished],
+    ) -> Result<Vec<Option<Labels>>, StorageError> {
+        let mut outermost = TracedInputs::outermost(inputs);
+        outermost.is_behind_query_counter = true;
+        self.search_unmeasured(outermost, times, vanished)
+    }
+
+    fn search_unmeasured(
+        &self,
+        outermost: TracedInputs,
         (at_ms, lag_ms): (i64, i64),
         vanished: &[Vanished],
     ) -> Result<Vec<Option<Labels>>, StorageError> {
@@ -82,12 +117,12 @@ impl Querier {
         }
         let mut search = Search { vanished, by_node, missing: vec![None; vanished.len()] };
         // The search is breadth-first, and traces each rule only once.
-        let mut queue = VecDeque::from([TracedInputs::outermost(inputs)]);
+        let mut queue = VecDeque::from([outermost]);
         let mut traced = BTreeSet::new();
         while let Some(outer) = queue.pop_front() {
             let times = (at_ms, lag_ms + outer.lag_ms);
             for input in &outer.inputs.selectors {
-                for counter in self.check_selector(input, &outer.inputs.made_labels, times, &mut search)? {
+                for counter in self.check_selector(input, &outer, times, &mut search)? {
                     if traced.insert(counter.clone()) {
                         queue.extend(self.trace_rule(&outer, input, &counter));
                     }
@@ -118,7 +153,7 @@ impl Querier {
     fn check_selector(
         &self,
         input: &Input,
-        made: &BTreeSet<String>,
+        traced: &TracedInputs,
         (at_ms, lag_ms): (i64, i64),
         search: &mut Search<'_>,
     ) -> Result<BTreeSet<Name>, StorageError> {
@@ -127,14 +162,15 @@ impl Querier {
         let end_ms = at_ms - input.offset_ms;
         let earliest_ms = search.vanished.iter().map(|vanished| vanished.seen_ms).min().unwrap_or(at_ms)
             - input.offset_ms
-            - input.kept_ms;
+            - input.kept_ms
+            - traced.outlasted_ms;
         let matchers = bounds::in_both_spellings(&input.matchers);
         let selection = Selection::new(self, &matchers, earliest_ms - reach_ms, end_ms);
         let mut selection = if input.need == Need::Latest { selection.of_latest() } else { selection };
         let mut found: Vec<(Labels, Part)> = Vec::new();
         selection.visit_all(&mut |series| {
             let labels = Labels::new(series.labels());
-            if !search.related(&labels, input, made).is_empty() {
+            if !search.related(&labels, input, traced).is_empty() {
                 found.push((labels, Part { ended_ms: None, ..series.part() }));
             }
             Ok(ControlFlow::Continue(()))
@@ -154,9 +190,10 @@ impl Querier {
                 start_ms: end_ms - reach_ms - part.longer_ms,
                 end_ms,
                 lag_ms,
+                outlasted_ms: traced.outlasted_ms,
                 facts: &facts,
             };
-            for at in search.related(labels, input, made) {
+            for at in search.related(labels, input, traced) {
                 let seen_ms = search.vanished[at].seen_ms - input.offset_ms - input.kept_ms;
                 search.missing[at] = window.is_unmeasured(input.need, seen_ms).then(|| labels.clone());
             }
@@ -203,6 +240,8 @@ struct Window<'a> {
     start_ms: i64,
     end_ms: i64,
     lag_ms: i64,
+    /// See [`TracedInputs::outlasted_ms`].
+    outlasted_ms: i64,
     facts: &'a Facts,
 }
 
@@ -212,7 +251,7 @@ impl Window<'_> {
         let Samples { times, values, .. } = self.samples;
         let sample_times: Vec<i64> =
             times.iter().zip(values).filter(|(_, value)| !is_stale(**value)).map(|(at, _)| *at).collect();
-        if self.was_gone_at(seen_ms, need, &sample_times) {
+        if self.was_gone_at(seen_ms - self.outlasted_ms, need, &sample_times) {
             return false;
         }
         let lacks_samples = self.ends_with_marker()
@@ -322,6 +361,7 @@ mod tests {
             start_ms: 1_000_000 - reach_ms(need),
             end_ms: 1_000_000,
             lag_ms,
+            outlasted_ms: 0,
             facts: &facts,
         };
         window.is_unmeasured(need, seen * 1000)
