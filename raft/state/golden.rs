@@ -465,6 +465,7 @@ pub(crate) fn family() -> Vec<Entry> {
     all.push(row("host-keys", prefix::HOST_KEYS, name("web01"), keys));
     all.push(row("check", prefix::CHECKS, (name("web01"), name("load1")), check));
     all.push(row("unmeasured-series", prefix::UNMEASURED_SERIES, 3u64, 300u64));
+    all.push(row("last-deletion", prefix::LAST_DELETIONS, name("load1"), Timestamp(1)));
     all.push(row("peer", prefix::PEERS, PeerId(3), peer));
     all.push(row("drained", prefix::DRAINED, PeerId(3), Timestamp(1)));
     let acknowledged = LogPosition { term: 4, index: 300 };

@@ -90,7 +90,7 @@ pub(super) fn find_series<'a>(
 
 /// Whether a series has ended only because it was not measured, so that alerts still wait to learn whether it is gone. Older feature levels
 /// don't record the marker, so an alert that has outlasted the series counts too.
-fn awaits_stale_marker(state: &State, id: SeriesId) -> bool {
+pub(super) fn awaits_stale_marker(state: &State, id: SeriesId) -> bool {
     is_marked_unmeasured(state, id) || state.has_alert_on(id)
 }
 

@@ -111,3 +111,24 @@ async fn an_input_without_a_value_holds_an_alert_after_its_range_has_passed() {
     fixture.store("copy", "mail", &[(602, 500.0), (592, STALE)]).await;
     assert!(fixture.is_held("max_over_time(copy[10m]) > 100", "mail", 4));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sum_over_time_waits_for_its_range_to_fill_after_a_long_gap() {
+    let fixture = Fixture::start().await;
+    let before_gap = [(910, 500.0), (900, UNMEASURED)];
+    for (instance, resumed) in [("mail", 20), ("print", 58)] {
+        let after_gap = [(resumed, 1.0), (10, 1.0), (1, 1.0)];
+        fixture.store("queue", instance, &[&before_gap[..], &after_gap].concat()).await;
+    }
+    let held =
+        ["mail", "print"].map(|instance| fixture.is_held("sum_over_time(queue[1m]) > 100", instance, 860));
+    assert_eq!(held, [true, false]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_query_counter_whose_next_result_is_late_holds_its_alert() {
+    let fixture = Fixture::start().await;
+    fixture.store("queue", "mail", &[(21, 500.0), (11, 500.0), (1, 500.0)]).await;
+    fixture.store("copy", "mail", &[(28, 500.0), (18, 500.0)]).await;
+    assert!(fixture.is_held("copy > 100", "mail", 4));
+}

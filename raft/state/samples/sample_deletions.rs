@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::versioned;
 use crate::State;
 use crate::history::NewFact;
 use crate::text::shorten;
 use rscaler_command::{Outcome, Reply};
 use rscaler_model::{
-    FactDetail, FactType, Name, NoData, Origin, SeriesId, SeriesKey, Subject, cluster_of_place,
+    Counter, CounterSource, FactDetail, FactType, Name, NoData, Origin, SeriesId, SeriesKey, Subject,
+    Timestamp, cluster_of_place,
 };
 use rscaler_series::At;
 
@@ -102,6 +104,7 @@ impl State {
         }
         self.series_forgotten(&gone);
         self.await_new_samples(&present);
+        versioned::record_deletion(self, &present);
     }
 
     /// Whether a trigger is pending or fires because of this series.
@@ -144,5 +147,157 @@ impl State {
     /// Whether series still wait to be deleted.
     pub fn is_deleting_samples(&self) -> bool {
         !self.samples.deletions.is_empty()
+    }
+}
+
+/// Records the time for each counter that has lost series, and drops the rows of counters that no longer exist.
+pub(super) fn record(state: &mut State, deleted: &[(SeriesId, Arc<SeriesKey>)]) {
+    let known = state.samples.last_deletions.iter().map(|(counter, _)| counter);
+    let removed: Vec<Name> = known.filter(|counter| state.counter(counter).is_none()).cloned().collect();
+    for counter in &removed {
+        state.samples.last_deletions.remove(counter);
+    }
+    let counters: BTreeSet<&str> = deleted.iter().map(|(_, key)| &*key.counter).collect();
+    for counter in counters.into_iter().filter_map(|counter| Name::new(counter).ok()) {
+        if state.counter(&counter).is_some() {
+            state.samples.last_deletions.insert(counter, state.globals.clock.wall);
+        }
+    }
+}
+
+/// When samples of a counter were last deleted.
+pub fn last_deletion(state: &State, counter: &Name) -> Option<Timestamp> {
+    state.samples.last_deletions.get(counter).map(|at| **at)
+}
+
+/// Returns the counters whose samples were deleted at or after `since`, and whose deleted series may still exist, because no later reading
+/// shows that they are gone. With `host`, only the series of that host count.
+pub fn counters_with_deleted_series<'a>(
+    state: &'a State,
+    host: Option<&'a Name>,
+    since: Timestamp,
+) -> impl Iterator<Item = (&'a Name, &'a Counter)> {
+    let recent = state.samples.last_deletions.iter().filter(move |(_, at)| ***at >= since);
+    recent.filter_map(move |(name, at)| {
+        let counter = state.counter(name)?;
+        awaits_samples(state, (name, counter), host, **at).then_some((name, counter))
+    })
+}
+
+/// Whether a counter may have series that it has not stored again since they were deleted.
+fn awaits_samples(
+    state: &State,
+    (name, counter): (&Name, &Counter),
+    host: Option<&Name>,
+    deleted: Timestamp,
+) -> bool {
+    if host.is_some_and(|host| !state.is_measured(host, name)) {
+        return false;
+    }
+    // A sender never says that it has sent all its series.
+    let is_pushed = matches!(counter.source, CounterSource::Push | CounterSource::RemoteWrite(_));
+    // Allow for two readings, because some values are computed from the previous reading.
+    let is_recent = state.globals.clock.wall.since(deleted) <= 2 * counter.interval + counter.timeout;
+    if is_pushed || is_recent {
+        return true;
+    }
+    let lacks_reading = |host: &Name| {
+        state.samples.checks.get(&(host.clone(), name.clone())).is_some_and(|check| {
+            check.last <= deleted || check.failure.is_some() || check.plugin_alert(counter).is_some()
+        })
+    };
+    match host {
+        Some(host) => lacks_reading(host),
+        None => {
+            state.samples.troubled_checks.iter().any(|(host, of)| of == name && lacks_reading(host))
+                || state.samples.failing_readings.iter().any(|((of, _), _)| of == name)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_command::{CheckBatch, CheckReport, Command};
+    use rscaler_model::{FailureKind, Kind, Parse, Spec, SshCounter, Value, level};
+
+    use super::*;
+    use crate::testing::*;
+
+    /// Stores a sample of `load1` on `web01`, and deletes it. Returns a time just before the deletion.
+    fn store_and_delete(driver: &mut Driver) -> Timestamp {
+        driver.push_instances(&[("web01", "a", 9.0)]);
+        let series = driver.state.series().of_node("web01");
+        assert_eq!(series.len(), 1);
+        let before = driver.state.clock().wall;
+        driver.apply(Command::DeleteSamples { series, what: String::new() }).unwrap();
+        before
+    }
+
+    fn report(driver: &mut Driver, failure: Option<FailureKind>) {
+        let epoch = driver.state.assignment(&name("web01")).unwrap().epoch;
+        let report = CheckReport {
+            counter: name("load1"),
+            at: driver.state.clock().wall,
+            failure: failure.map(|kind| (kind, "no".to_string())),
+            failures: u32::from(failure.is_some()),
+            output: None,
+        };
+        driver
+            .apply(Command::Checks(CheckBatch { node: name("web01"), epoch, reports: vec![report] }))
+            .unwrap();
+    }
+
+    fn may_exist(driver: &Driver, since: Timestamp) -> bool {
+        counters_with_deleted_series(&driver.state, Some(&name("web01")), since).next().is_some()
+    }
+
+    fn may_exist_on_any_host(driver: &Driver, since: Timestamp) -> bool {
+        counters_with_deleted_series(&driver.state, None, since).next().is_some()
+    }
+
+    #[test]
+    fn a_deleted_series_of_a_push_counter_may_exist_until_the_counter_is_removed() {
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&["web01"]);
+        let before = store_and_delete(&mut driver);
+        driver.pass(600_000);
+        driver.restart();
+        assert!(may_exist(&driver, before));
+        assert!(!may_exist(&driver, driver.state.clock().wall), "an older deletion explains nothing");
+
+        driver.try_delete(Kind::Counter, "load1").unwrap();
+        assert!(!may_exist(&driver, before));
+        driver
+            .apply(Command::DeleteSamples { series: Vec::from([SeriesId(0)]), what: String::new() })
+            .unwrap();
+        assert!(driver.state.samples.last_deletions.is_empty());
+    }
+
+    #[test]
+    fn a_deleted_series_of_a_script_may_exist_until_a_later_reading_succeeds() {
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&["web01"]);
+        let script = SshCounter { script: Value::Inline("true".to_string()), parse: Parse::Json };
+        let usual = counter(10).get::<Counter>().unwrap().clone();
+        driver.put("load1", Spec::Counter(Arc::new(Counter { source: CounterSource::Ssh(script), ..usual })));
+        driver.pass(1000);
+        report(&mut driver, None);
+        let before = store_and_delete(&mut driver);
+        driver.pass(120_000);
+        assert!(may_exist(&driver, before), "no reading has followed");
+        report(&mut driver, Some(FailureKind::TimedOut));
+        assert!(may_exist(&driver, before), "the reading has failed");
+        assert!(may_exist_on_any_host(&driver, before));
+        report(&mut driver, None);
+        assert!(!may_exist(&driver, before) && !may_exist_on_any_host(&driver, before));
+    }
+
+    #[test]
+    fn older_levels_record_no_deletion() {
+        let mut driver = Driver::at_level(level::UNMEASURED_SERIES - 1, 1);
+        driver.fleet(&["web01"]);
+        store_and_delete(&mut driver);
+        assert_eq!(last_deletion(&driver.state, &name("load1")), None);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rscaler_model::{CheckStatus, FormerNode, MetricMetadata, Name, SeriesId};
+use rscaler_model::{CheckStatus, FormerNode, MetricMetadata, Name, SeriesId, Timestamp};
 
 use super::former_nodes::ByCluster;
 use super::sample_room::SampleRoom;
@@ -20,6 +20,8 @@ tables! {
         returning: Table<Name, Vec<u64>> = Table::new(prefix::RETURNING_SAMPLES),
         /// Series that wait to be deleted, in parts.
         deletions: Table<u64, Vec<SeriesId>> = Table::new(prefix::SAMPLE_DELETIONS),
+        /// When samples of each counter were last deleted.
+        last_deletions: Table<Name, Timestamp> = Table::new(prefix::LAST_DELETIONS),
         room: Table<(), SampleRoom> = Table::new(prefix::SAMPLE_ROOM),
         /// The descriptions of metrics, by counter and metric.
         metadata: Table<(Name, String), MetricMetadata> = Table::sized(prefix::METADATA, 384),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{former_nodes, markers, sample_room, ssh_outages};
+use super::{former_nodes, markers, sample_deletions, sample_room, ssh_outages};
 use crate::State;
 use crate::preview::Preview;
 use rscaler_model::{CheckStatus, Counter, CounterSource, Kind, Name, Node, Timestamp};
@@ -17,6 +17,7 @@ crate::versioned_rules! {
     fn note_check(state: &mut State, node: &Name, counter: &Name, before: Option<&CheckStatus>, at: Timestamp)
         = ssh_outages::note_check;
     fn record_marker(state: &mut State, series: SeriesId, marker: f64) = markers::record;
+    fn record_deletion(state: &mut State, deleted: &[(SeriesId, Arc<SeriesKey>)]) = sample_deletions::record;
     fn expire_interval(state: &State) -> Duration = super::expire_interval;
     fn end_in_watches(state: &mut State, gone: &[(SeriesId, Arc<SeriesKey>)]) = super::end_in_watches;
     fn accepts_cluster_samples(state: &State, source: &CounterSource) -> bool

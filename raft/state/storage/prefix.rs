@@ -90,3 +90,4 @@ pub(crate) const OPINIONS: u8 = b'>';
 pub(crate) const FAILING_SCHEDULES: u8 = b'_';
 pub(crate) const SSH_OUTAGES: u8 = b'"';
 pub(crate) const UNMEASURED_SERIES: u8 = b'\'';
+pub(crate) const LAST_DELETIONS: u8 = b'\\';

@@ -3,6 +3,7 @@
 use crate::State;
 use crate::samples::is_plugin;
 use crate::samples::markers::is_marked_unmeasured;
+use crate::samples::sample_deletions::last_deletion;
 use rscaler_decide::hold;
 use rscaler_model::{CounterSource, Name, SeriesId, Subject, Timestamp};
 use rscaler_series::labelled::write_set;
@@ -128,13 +129,20 @@ pub(super) fn unmeasured_since(state: &State, name: &Name, subject: &Subject) ->
     if matches!(subject, Subject::Silence { .. }) {
         return None;
     }
-    let last = state.triggers.watching.watches.get(name)?.measured_at(subject)?;
+    let watch = state.triggers.watching.watches.get(name)?;
+    let last = watch.measured_at(subject).or_else(|| deleted_at(state, subject))?;
     let intervals = state
         .trigger(name)?
         .when()
         .iter()
         .filter_map(|condition| Some(state.counter(&condition.counter)?.interval));
     (!hold::is_fresh(last, state.globals.clock.wall, intervals.max()?)).then_some(last)
+}
+
+/// When the samples of a subject's series may have been deleted.
+fn deleted_at(state: &State, subject: &Subject) -> Option<Timestamp> {
+    let Subject::Series { series, .. } = subject else { return None };
+    last_deletion(state, &Name::new(&state.series.key(*series)?.counter).ok()?)
 }
 
 /// Returns the messages about a node from the Nagios plugins that a trigger's conditions read, each preceded by a colon.

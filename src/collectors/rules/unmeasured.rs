@@ -175,12 +175,13 @@ fn text_of(input: &Input) -> String {
     input.matchers.iter().map(|matcher| format!("{} {},", matcher.name(), matcher.value())).collect()
 }
 
-/// Describes the missing series. Returns `None` if it belongs to another cluster, which the alert's viewers may not be allowed to see.
+/// Describes the missing series. Returns `None` if its metric is unknown, or if it belongs to another cluster, which the alert's viewers may
+/// not be allowed to see.
 fn describe(series: &Labels, alert: &Alert) -> Option<String> {
-    if alert.cluster.as_ref().is_some_and(|own| own.as_str() != series.get("cluster")) {
+    let metric = series.name();
+    if metric.is_empty() || alert.cluster.as_ref().is_some_and(|own| own.as_str() != series.get("cluster")) {
         return None;
     }
-    let metric = series.name();
     let metric = &metric[..metric.floor_char_boundary(METRIC_BYTES_MAX)];
     Some(match Name::new(series.get("node")) {
         Ok(host) => format!("{metric} on {host}"),

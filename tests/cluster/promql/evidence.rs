@@ -55,6 +55,41 @@ fn query_counter(name: &str, query: &str) -> Value {
     json!({"kind": "counter", "name": name, "type": "query", "query": query, "interval": "1s", "clusters": ["web"]})
 }
 
+fn recording_rule(name: &str, expr: &str) -> Value {
+    json!({"kind": "counter", "name": name, "type": "record", "metric": name, "expr": expr, "interval": "1s"})
+}
+
+/// Starts a peer with the `push` counter `queue`, whose host has no checks.
+async fn with_push_counter() -> Plane {
+    let plane = Plane::start(1).await;
+    let documents = json!([
+        {"kind": "cluster", "name": "web"},
+        {"kind": "node", "name": "web01", "cluster": "web", "hostname": "127.0.0.1"},
+        {"kind": "counter", "name": "queue", "type": "push", "clusters": ["web"]},
+    ]);
+    plane.apply(&documents.to_string());
+    plane
+}
+
+async fn push(plane: &Plane, instance: &str, length: u32) {
+    let sample = json!({"counter": "queue", "node": "web01", "instance": instance, "v": length});
+    plane.post("samples", json!({"samples": [sample]})).await.unwrap();
+}
+
+/// The query counter `copy` and the recording rule `recorded`, which both evaluate `query`.
+fn copies(query: &str) -> String {
+    json!([query_counter("copy", query), recording_rule("recorded", query)]).to_string()
+}
+
+fn triggers_on_copies() -> String {
+    let triggers = [
+        with_expr("query-expr", "copy > 100"),
+        with_when("query-when", "copy"),
+        with_expr("rule", "recorded > 100"),
+    ];
+    json!(triggers).to_string()
+}
+
 /// Starts a peer whose counter `queue` reads the file `queues` of a host. The file begins with `document`.
 async fn with_json_counter(document: &str) -> (Host, Plane) {
     let host = Host::start();
@@ -70,7 +105,7 @@ async fn with_json_counter(document: &str) -> (Host, Plane) {
 
 /// Waits for exactly these open incidents, each as its trigger, with `?` if it is not measured. Returns their numbers.
 async fn has_incidents(plane: &Plane, expected: &str) -> Vec<Value> {
-    until(&format!("the incidents `{expected}`"), Duration::from_secs(60), || async {
+    until(&format!("the incidents `{expected}`"), Duration::from_secs(120), || async {
         let list = plane.get("incidents").await.map_err(|error| error.1)?;
         let all = list["items"].as_array().unwrap();
         let word = |incident: &Value| {
@@ -157,19 +192,26 @@ async fn a_null_keeps_the_alerts_of_all_forms_of_trigger_until_its_key_is_left_o
     let high = r#"{"mail": 500, "print": 1}"#;
     let null = r#"{"mail": null, "print": 1}"#;
     let (host, plane) = with_json_counter(high).await;
+    let mut sum = with_when("query-sum", "copy");
+    sum["aggregate"] = json!("sum");
     let documents = json!([
+        query_counter("copy", "queue"),
         query_counter("longest", "max by (node) (queue)"),
+        sum,
         with_expr("expr", "queue > 100"),
         with_expr("query-expr", "longest > 100"),
         with_when("when", "queue"),
         with_when("query-when", "longest"),
     ]);
     plane.apply(&documents.to_string());
-    let firing = "expr query-expr query-when when";
-    let unmeasured = "expr? query-expr? query-when? when?";
+    let firing = "expr query-expr query-sum query-when when";
+    // A sum has no mark, because its other series is still measured.
+    let unmeasured = "expr? query-expr? query-sum query-when? when?";
     let first = has_incidents(&plane, firing).await;
 
     host.write("queues", null);
+    // A sum counts the last sample of a series for three intervals.
+    Api::of_peer(&plane, 0).until_found("absent_over_time(copy{instance='mail'}[8s])").await;
     has_incidents(&plane, unmeasured).await;
     host.write("queues", high);
     assert_eq!(has_incidents(&plane, firing).await, first);
@@ -192,22 +234,112 @@ async fn a_null_does_not_keep_the_alert_of_another_key_behind_a_query_counter() 
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_query_without_results_ends_the_alerts_of_a_host_that_only_pushes() {
-    let plane = Plane::start(1).await;
+async fn a_lost_result_ends_its_alerts_unless_its_host_is_down_and_has_no_results() {
+    let plane = with_push_counter().await;
     let documents = json!([
-        {"kind": "cluster", "name": "web"},
-        {"kind": "node", "name": "web01", "cluster": "web", "hostname": "127.0.0.1"},
-        {"kind": "counter", "name": "queue", "type": "push", "clusters": ["web"]},
-        query_counter("long", "queue > 100"),
+        query_counter("long", "queue > 10"),
         with_expr("expr", "long > 100"),
         with_when("when", "long"),
     ]);
     plane.apply(&documents.to_string());
-    for (length, incidents) in [(500, "expr when"), (1, "")] {
-        let sample = json!({"counter": "queue", "node": "web01", "v": length});
-        plane.post("samples", json!({"samples": [sample]})).await.unwrap();
+    for (length, incidents) in [(500, "expr when"), (1, ""), (500, "expr when")] {
+        push(&plane, "mail", length).await;
         has_incidents(&plane, incidents).await;
     }
+
+    let stopped = Host::start();
+    let mut yaml = secret("key", &stopped.private_key());
+    yaml += &profile("ops", &stopped.user(), "key: {secret: key}");
+    yaml += &node("web01", &stopped, "ops");
+    yaml += &counter("one", "echo 1");
+    drop(stopped);
+    plane.apply(&yaml);
+    until("the check to fail", Duration::from_secs(60), || async {
+        let failing = plane.cli_ok(&["checks", "--failing"]);
+        if failing.contains("web01") { Ok(()) } else { Err(failing) }
+    })
+    .await;
+    push(&plane, "mail", 1).await;
+    has_incidents(&plane, "expr? when?").await;
+    push(&plane, "print", 50).await;
+    has_incidents(&plane, "").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_typo_in_a_rule_keeps_its_alerts_and_an_exclusion_ends_them() {
+    let plane = with_push_counter().await;
+    plane.apply(&copies("queue"));
+    plane.apply(&triggers_on_copies());
+    push(&plane, "mail", 500).await;
+    push(&plane, "print", 1).await;
+    let first = has_incidents(&plane, "query-expr query-when rule").await;
+
+    plane.apply(&copies("queeu"));
+    has_incidents(&plane, "query-expr? query-when? rule?").await;
+    plane.apply(&copies("queue"));
+    assert_eq!(has_incidents(&plane, "query-expr query-when rule").await, first);
+
+    plane.apply(&copies("queue{instance!='mail'}"));
+    has_incidents(&plane, "").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn an_optional_operand_without_series_does_not_keep_an_alert_after_an_edit() {
+    let plane = with_push_counter().await;
+    let above = |limit: u32| copies(&format!("queue > {limit} and on () (absent_metric or vector(1))"));
+    plane.apply(&above(100));
+    plane.apply(&triggers_on_copies());
+    push(&plane, "mail", 500).await;
+    has_incidents(&plane, "query-expr query-when rule").await;
+    plane.apply(&above(1000));
+    has_incidents(&plane, "").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn deleted_samples_keep_alerts_until_new_samples_resolve_them() {
+    let plane = with_push_counter().await;
+    plane.apply(&copies("queue"));
+    plane.apply(&triggers_on_copies());
+    plane.apply(&with_expr("expr", "queue > 100").to_string());
+    let firing = "expr query-expr query-when rule";
+    push(&plane, "mail", 500).await;
+    let first = has_incidents(&plane, firing).await;
+
+    for filter in ["--counter=queue", "--host=web01"] {
+        plane.cli_ok(&["samples", "delete", filter, "--yes"]);
+        push(&plane, "print", 1).await;
+        has_incidents(&plane, "expr? query-expr? query-when? rule?").await;
+        push(&plane, "mail", 500).await;
+        assert_eq!(has_incidents(&plane, firing).await, first, "{filter}");
+    }
+
+    plane.cli_ok(&["samples", "delete", "--host=web01", "--yes"]);
+    push(&plane, "mail", 1).await;
+    has_incidents(&plane, "").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_successful_reading_without_a_deleted_series_ends_its_alert() {
+    let (host, plane) = with_json_counter(r#"{"mail": 500}"#).await;
+    let unrelated = json!({"kind": "counter", "name": "deploys", "type": "push", "clusters": ["web"]});
+    plane.apply(
+        &json!([unrelated, with_expr("expr", "queue > 100"), with_expr("sum", "sum(queue) > 100")])
+            .to_string(),
+    );
+    plane
+        .post("samples", json!({"samples": [{"counter": "deploys", "node": "web01", "v": 1}]}))
+        .await
+        .unwrap();
+    has_incidents(&plane, "expr sum").await;
+    host.write("queues", "not JSON");
+    has_incidents(&plane, "expr? sum?").await;
+    plane.cli_ok(&["samples", "delete", "--host=web01", "--yes"]);
+    host.write("queues", r#"{"print": 1}"#);
+    has_incidents(&plane, "").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

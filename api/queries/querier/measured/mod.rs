@@ -16,12 +16,14 @@
 //! | [`freshness`] | Is a host's health or a scaling measure up to date? | one recent sample | the whole reading |
 //!
 //! A recording rule stores samples even if its inputs were not measured, so alerts and health checks also check those inputs
-//! ([`recording_rules`]). Scaling measures do not.
+//! ([`recording_rules`]). Scaling measures do not. If the series behind an alert can't be found at all, [`lost_series`] decides.
 
 mod freshness;
+mod lost_series;
 mod partial_readings;
 mod recording_rules;
 mod vanished;
+mod window;
 
 use rscaler_model::SeriesId;
 use rscaler_promql::{Input, Need};

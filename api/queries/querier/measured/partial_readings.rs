@@ -5,8 +5,8 @@
 use rscaler_model::{CounterSource, Name, SeriesId};
 use rscaler_series::labelled::{read_set, write_set};
 use rscaler_series::{KeyRef, SeriesStore};
-use rscaler_state::State;
 use rscaler_state::servers::{self, Health};
+use rscaler_state::{State, is_marked_unmeasured};
 
 const DEVICE_ERROR: &str = "node_filesystem_device_error";
 const FILE_TIME: &str = "node_textfile_mtime_seconds";
@@ -39,6 +39,10 @@ pub(super) fn has_ended_in_successful_part(state: &State, id: SeriesId) -> bool 
     match state.counter(&counter).map(|counter| &counter.source) {
         Some(CounterSource::Linux(_)) => series.was_read_on_linux(),
         Some(CounterSource::Jvm(_) | CounterSource::Ssh(_)) => series.was_server_read(state, &counter),
+        // A query counter checks each missing result, so its marker is valid even if some of the host's checks fail.
+        Some(CounterSource::Query(_)) => {
+            key.parts().owner().node().is_some() && !is_marked_unmeasured(state, id)
+        }
         _ => false,
     }
 }

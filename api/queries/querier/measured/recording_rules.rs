@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rscaler_model::{Counter, CounterSource, Kind, Name};
+use rscaler_model::{Counter, CounterSource, Kind, Meta, Name};
 use rscaler_promql::{Input, Inputs, Query};
 
 use super::range_ms;
@@ -11,7 +11,7 @@ use crate::Querier;
 /// The most nested rules through which a series is traced back.
 const DEPTH_MAX: usize = 4;
 /// How long a reading and the result of a rule usually take to be stored.
-const STORED_MS_MAX: i64 = 3_000;
+pub(super) const STORED_MS_MAX: i64 = 3_000;
 
 /// The inputs of an expression, which is either the outermost one or that of a rule behind it.
 pub(super) struct TracedInputs {
@@ -24,6 +24,8 @@ pub(super) struct TracedInputs {
     pub(super) outlasted_ms: i64,
     /// Whether a query counter lies between these inputs and the result, so that the result's `instance` combines several labels.
     pub(super) is_behind_query_counter: bool,
+    /// When the recording rule or the query counter that has these inputs was last edited, if ever.
+    pub(super) edited_ms: Option<i64>,
 }
 
 impl TracedInputs {
@@ -34,8 +36,14 @@ impl TracedInputs {
             lag_ms: 0,
             outlasted_ms: 0,
             is_behind_query_counter: false,
+            edited_ms: None,
         }
     }
+}
+
+/// When an object was last changed. Its creation does not count.
+pub(super) fn edited_ms(meta: &Meta) -> Option<i64> {
+    (meta.version > 1).then_some(meta.updated.0)
 }
 
 impl Querier {
@@ -70,6 +78,7 @@ impl Querier {
             lag_ms: outer.lag_ms + own_lag_ms,
             outlasted_ms: outer.outlasted_ms + own_lag_ms + range_ms(selector),
             is_behind_query_counter: outer.is_behind_query_counter || is_query_counter,
+            edited_ms: edited_ms(&object.meta),
         })
     }
 }

@@ -19,9 +19,13 @@ pub(super) fn rules(level: u16) -> &'static Rules {
     }
 }
 
-/// The state stores neither when an outage of SSH began, nor which marker has ended a series.
-const BEFORE_ONE_CHECK: Rules =
-    Rules { note_check: |_, _, _, _, _| {}, record_marker: |_, _, _| {}, ..TODAY };
+/// The state does not store when an outage of SSH began, which marker has ended a series, or when samples were deleted.
+const BEFORE_ONE_CHECK: Rules = Rules {
+    note_check: |_, _, _, _, _| {},
+    record_marker: |_, _, _| {},
+    record_deletion: |_, _| {},
+    ..TODAY
+};
 
 /// A longer retention never reaches into the past.
 const BEFORE_OLDEST_SAMPLE: Rules = Rules { track_oldest_sample: |_| {}, ..BEFORE_ONE_CHECK };

@@ -1,22 +1,24 @@
 //! Evaluates a query counter for a cluster, and turns its results into ordinary samples.
 
+mod missing_results;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rscaler_handle::Handle;
-use rscaler_labels::{Labels, NAME, STALE};
+use rscaler_labels::{Labels, STALE};
 use rscaler_model::{
     ClusterSelector, Name, QueryCounter, QueryScope, SeriesId, SeriesKey, Timestamp, cluster_of_place,
     cluster_place,
 };
 use rscaler_promql::{Error, Query, StorageError, Value};
 use rscaler_querier::Querier;
-use rscaler_querier::measured::Vanished;
 use rscaler_querier::results::{Key, key, place};
 use rscaler_series::{KeyRef, VALUE_MAX};
 use rscaler_state::State;
 
+use self::missing_results::MissingResults;
 use super::endings::find_series;
 use super::parse::INSTANCES_MAX;
 use super::plan::Job;
@@ -56,10 +58,8 @@ pub(super) enum QueryError {
 #[derive(Default)]
 pub(super) struct Results {
     values: BTreeMap<Key, f64>,
-    /// Whether the query has succeeded, and all its results are here.
-    is_whole: bool,
-    /// The series that have alerts, and that are missing from the results only because their sources were not read.
-    unmeasured: BTreeSet<SeriesId>,
+    /// The series that have no result although their inputs were measured. All other series without a result were not measured.
+    gone: BTreeSet<SeriesId>,
     /// What was wrong with some of the results.
     pub(super) warning: Option<String>,
     /// How many results were NaN, which ordinary samples can't store.
@@ -84,8 +84,7 @@ impl Results {
         cluster: &Name,
         tick: Timestamp,
     ) -> Vec<(Arc<str>, Measured)> {
-        let is_whole = self.is_whole;
-        let unmeasured = std::mem::take(&mut self.unmeasured);
+        let gone = std::mem::take(&mut self.gone);
         let mut all: Vec<_> = places(handle, cluster).into_iter().map(|place| (place, Vec::new())).collect();
         for (place, measured) in self.into_measured() {
             if let Ok(position) = all.binary_search_by(|(other, _)| other.cmp(&place)) {
@@ -95,11 +94,9 @@ impl Results {
         for some in all.chunks_mut(AT_ONCE) {
             handle.read(|state| {
                 for (place, measured) in some {
-                    // A query has no result for a host that is down, but that must not end the host's alerts.
-                    let is_down = measured.is_empty() && is_host_down(state, place);
-                    let is_whole = is_whole && !is_down;
+                    let is_silent = measured.is_empty() && is_host_down(state, place);
                     let ended = find_series(state, job, (place, tick), measured.iter_mut(), |id| {
-                        is_whole && !unmeasured.contains(&id)
+                        !is_silent && gone.contains(&id)
                     });
                     measured.extend(ended);
                 }
@@ -109,13 +106,14 @@ impl Results {
     }
 }
 
-/// Whether `place` is a host that peers read, and that does not answer. A host that only pushes samples has no checks, so it never counts
-/// as down.
+/// Whether `place` is a host that peers read, and that does not answer. If such a host has no result at all, none of its series counts as
+/// gone, because not every query can be traced back to its inputs. A host that only pushes samples has no checks, so it is never down.
 fn is_host_down(state: &State, place: &str) -> bool {
     Name::new(place).is_ok_and(|node| state.checks_of(&node).next().is_some() && !state.is_reached(&node))
 }
 
-/// Evaluates the query. This blocks for at most the counter's timeout.
+/// Evaluates the query, and then finds out why series are missing from its results. Each of the two steps blocks for at most the counter's
+/// timeout.
 pub(super) fn evaluate(
     handle: &Handle,
     job: &Job,
@@ -123,18 +121,59 @@ pub(super) fn evaluate(
     cluster: &Name,
     tick: Timestamp,
 ) -> Result<Results, QueryError> {
-    let timeout = job.timeout.min(TIMEOUT_MAX);
-    let querier = Querier::new(handle.clone(), Instant::now() + timeout, Arc::default(), |_, _| true)
-        .without(&job.counter);
-    let querier = if counter.scope == QueryScope::Cluster {
+    let query = Query::parse(&counter.query).map_err(QueryError::Promql)?;
+    let (mut results, is_complete) =
+        run(handle, job, &query, &querier_of(handle, job, counter, cluster), cluster, tick)?;
+    let missing = MissingResults {
+        handle,
+        querier: querier_of(handle, job, counter, cluster),
+        job,
+        inputs: query.inputs(),
+        default: counter.default,
+        cluster,
+        tick,
+    };
+    let of_alerts = missing.check_alerts(&results.values)?;
+    missing.discard(&of_alerts.unmeasured, &mut results.values);
+    if let Some(default) = counter.default {
+        fill_in(handle, job, cluster, tick, default, &of_alerts.unmeasured, &mut results.values);
+    }
+    if is_complete {
+        results.gone = of_alerts.measured;
+        match missing.check_others(&results.values) {
+            Ok(others) => results.gone.extend(others.measured),
+            Err(error) => {
+                results
+                    .warning
+                    .get_or_insert(format!("could not check why some results are missing: {error}"));
+            }
+        }
+    }
+    Ok(results)
+}
+
+/// Returns a querier that sees what the counter may read, and whose timeout begins now.
+fn querier_of(handle: &Handle, job: &Job, counter: &QueryCounter, cluster: &Name) -> Querier {
+    let deadline = Instant::now() + job.timeout.min(TIMEOUT_MAX);
+    let querier = Querier::new(handle.clone(), deadline, Arc::default(), |_, _| true).without(&job.counter);
+    if counter.scope == QueryScope::Cluster {
         querier.within(cluster)
     } else {
         querier.within_any(&[ClusterSelector::All])
-    };
-    let answer =
-        Query::parse(&counter.query).and_then(|query| query.instant(&querier, tick.0, &querier.options()));
-    let answer = answer.map_err(|error| match error {
-        Error::Timeout => QueryError::TimedOut(timeout),
+    }
+}
+
+/// Runs the query. Also returns whether there was room for all its results.
+fn run(
+    handle: &Handle,
+    job: &Job,
+    query: &Query,
+    querier: &Querier,
+    cluster: &Name,
+    tick: Timestamp,
+) -> Result<(Results, bool), QueryError> {
+    let answer = query.instant(querier, tick.0, &querier.options()).map_err(|error| match error {
+        Error::Timeout => QueryError::TimedOut(job.timeout.min(TIMEOUT_MAX)),
         other => QueryError::Promql(other),
     })?;
     let found = match answer.value {
@@ -142,8 +181,8 @@ pub(super) fn evaluate(
         Value::Scalar(_, value) => vec![(Labels::default(), value)],
         _ => return Err(QueryError::TooManyResults),
     };
-    let mut results =
-        Results { is_whole: true, warning: answer.warnings.into_iter().next(), ..Results::default() };
+    let mut is_complete = true;
+    let mut results = Results { warning: answer.warnings.into_iter().next(), ..Results::default() };
     results.unmatched = querier.unmatched().map(String::from);
     let mut counts = BTreeMap::<Arc<str>, usize>::new();
     for some in found.chunks(AT_ONCE) {
@@ -162,86 +201,17 @@ pub(super) fn evaluate(
             } else if *count > count_max {
                 let why = "only 1,000 results are stored for a node, and 250 for the cluster: aggregate them";
                 results.warning = Some(why.to_string());
-                results.is_whole = false;
+                is_complete = false;
             } else if results.values.insert(key(place, cluster, labels), value).is_some() {
                 return Err(QueryError::DuplicateResults(labels.clone()));
             }
         }
     }
-    hold_back_unmeasured(handle, &querier, job, counter, cluster, tick, &mut results)?;
-    if let Some(default) = counter.default {
-        fill_in(handle, job, cluster, tick, default, &mut results);
-    }
-    Ok(results)
-}
-
-/// Finds the series whose alerts would end only because their inputs were not measured. It notes them in `results`, and removes their
-/// values, because a sum over only some of its series would look like a recovery.
-fn hold_back_unmeasured(
-    handle: &Handle,
-    querier: &Querier,
-    job: &Job,
-    counter: &QueryCounter,
-    cluster: &Name,
-    tick: Timestamp,
-    results: &mut Results,
-) -> Result<(), StorageError> {
-    let lost = lost_alerts(handle, job, cluster, &results.values);
-    let (ids, vanished): (Vec<SeriesId>, Vec<Vanished>) = lost.into_iter().unzip();
-    if ids.is_empty() {
-        return Ok(());
-    }
-    let Ok(query) = Query::parse(&counter.query) else { return Ok(()) };
-    // Allow some lag, because a sample may have arrived since the evaluation.
-    let lag_ms = job.interval_ms().max(job.timeout.as_millis() as i64);
-    let found = querier.find_unmeasured_of_counter(&query.inputs(), (tick.0, lag_ms), &vanished)?;
-    results.unmeasured = ids.into_iter().zip(found).filter_map(|(id, missing)| missing.map(|_| id)).collect();
-    let keys: Vec<Key> = handle.read(|state| {
-        results.unmeasured.iter().filter_map(|id| Some(key_of(state.series().key(*id)?))).collect()
-    });
-    for key in &keys {
-        results.values.remove(key);
-    }
-    Ok(())
+    Ok((results, is_complete))
 }
 
 fn key_of(key: &SeriesKey) -> Key {
     (Arc::clone(&key.node), key.jvm.clone(), key.instance.clone())
-}
-
-/// Returns the counter's series whose alerts would end, because they are missing from `values` or have a healthy value there.
-fn lost_alerts(
-    handle: &Handle,
-    job: &Job,
-    cluster: &Name,
-    values: &BTreeMap<Key, f64>,
-) -> Vec<(SeriesId, Vanished)> {
-    if handle.read(|state| state.triggers_on(&job.counter).next().is_none()) {
-        return Vec::new();
-    }
-    let mut lost = Vec::new();
-    for some in places(handle, cluster).chunks(AT_ONCE) {
-        handle.read(|state| {
-            let ids = some.iter().flat_map(|place| state.series().of_counter_on(job.counter.as_str(), place));
-            lost.extend(ids.filter_map(|id| lost_alert(state, id, values)));
-        });
-    }
-    lost
-}
-
-fn lost_alert(state: &State, id: SeriesId, values: &BTreeMap<Key, f64>) -> Option<(SeriesId, Vanished)> {
-    let key = state.series().key(id)?;
-    if !state.has_alert_on(id) {
-        return None;
-    }
-    let value = values.get(&key_of(key));
-    let is_lost = value.is_none_or(|value| state.would_clear(id, *value));
-    let node = key.parts().owner().node().map(|node| ("node", node));
-    let own = key.parts().labels().filter(|(name, _)| *name != NAME);
-    is_lost.then_some((
-        id,
-        Vanished { labels: Labels::new(own.chain(node)), seen_ms: state.series().latest(id)?.0 },
-    ))
 }
 
 /// Returns the places of a cluster's nodes and of the cluster itself, in ascending order.
@@ -253,14 +223,16 @@ fn places(handle: &Handle, cluster: &Name) -> Vec<Arc<str>> {
     places
 }
 
-/// Gives `default` once to each series that has left the result, and to the cluster whenever there is no result.
+/// Gives `default` once to each series that has left the result, and to the cluster whenever there is no result. The series in
+/// `unmeasured` get none, because it could resolve their alerts.
 fn fill_in(
     handle: &Handle,
     job: &Job,
     cluster: &Name,
     tick: Timestamp,
     default: f64,
-    Results { values, unmeasured, .. }: &mut Results,
+    unmeasured: &BTreeSet<SeriesId>,
+    values: &mut BTreeMap<Key, f64>,
 ) {
     let own: Arc<str> = cluster_place(cluster.as_str()).into();
     let stand_in = KeyRef { counter: job.counter.as_str(), node: &own, jvm: None, instance: None };
