@@ -132,3 +132,16 @@ async fn a_query_counter_whose_next_result_is_late_holds_its_alert() {
     fixture.store("copy", "mail", &[(28, 500.0), (18, 500.0)]).await;
     assert!(fixture.is_held("copy > 100", "mail", 4));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_alert_waits_for_the_first_results_of_an_edited_rule() {
+    let fixture = Fixture::start().await;
+    fixture.store("queue", "mail", &[(400, 500.0), (200, 500.0), (100, 500.0), (5, 500.0)]).await;
+    fixture.store("copy", "mail", &[(320, 500.0), (310, STALE)]).await;
+    assert!(!fixture.is_held("copy > 100", "mail", 315));
+
+    let before = fixture.world.handle.read(|state| state.counter(&name("copy")).unwrap().clone());
+    let edited = Counter { timeout: Duration::from_secs(6), ..before };
+    fixture.world.put("copy", Spec::Counter(Arc::new(edited))).await;
+    assert!(fixture.is_held("copy > 100", "mail", 315));
+}

@@ -194,11 +194,17 @@ fn awaits_samples(
     if host.is_some_and(|host| !state.is_measured(host, name)) {
         return false;
     }
-    // A sender never says that it has sent all its series.
-    let is_pushed = matches!(counter.source, CounterSource::Push | CounterSource::RemoteWrite(_));
+    // A sender never says that it has sent all its series, and a rule also lacks a result while its inputs are not measured.
+    let has_no_readings = matches!(
+        counter.source,
+        CounterSource::Push
+            | CounterSource::RemoteWrite(_)
+            | CounterSource::Query(_)
+            | CounterSource::Record(_)
+    );
     // Allow for two readings, because some values are computed from the previous reading.
     let is_recent = state.globals.clock.wall.since(deleted) <= 2 * counter.interval + counter.timeout;
-    if is_pushed || is_recent {
+    if has_no_readings || is_recent {
         return true;
     }
     let lacks_reading = |host: &Name| {
@@ -219,7 +225,7 @@ fn awaits_samples(
 mod tests {
     #![allow(clippy::unwrap_used)]
     use rscaler_command::{CheckBatch, CheckReport, Command};
-    use rscaler_model::{FailureKind, Kind, Parse, Spec, SshCounter, Value, level};
+    use rscaler_model::{FailureKind, Kind, Parse, QueryCounter, QueryScope, Spec, SshCounter, Value, level};
 
     use super::*;
     use crate::testing::*;
@@ -291,6 +297,19 @@ mod tests {
         assert!(may_exist_on_any_host(&driver, before));
         report(&mut driver, None);
         assert!(!may_exist(&driver, before) && !may_exist_on_any_host(&driver, before));
+    }
+
+    #[test]
+    fn a_deleted_series_of_a_query_counter_may_exist_however_often_the_query_runs() {
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&["web01"]);
+        let query = QueryCounter { query: "up".to_string(), scope: QueryScope::Cluster, default: None };
+        let usual = counter(10).get::<Counter>().unwrap().clone();
+        driver
+            .put("load1", Spec::Counter(Arc::new(Counter { source: CounterSource::Query(query), ..usual })));
+        let before = store_and_delete(&mut driver);
+        driver.pass(600_000);
+        assert!(may_exist(&driver, before));
     }
 
     #[test]

@@ -38,9 +38,10 @@ pub(super) fn lost_series(
     traced: &TracedInputs,
     all_matched: &[Matched<'_>],
     (at, result): (usize, &Vanished),
+    now_ms: i64,
 ) -> Option<Labels> {
     let since_ms = result.seen_ms - traced.outlasted_ms - STORED_MS_MAX;
-    let input = lost_by_edit(traced, all_matched, since_ms)
+    let input = lost_by_edit(traced, all_matched, since_ms, now_ms)
         .or_else(|| lost_by_deletion(state, traced, all_matched, (at, &result.labels), since_ms))?;
     let metric = input.matchers.iter().find(|matcher| matcher.name() == NAME).and_then(|name| name.exact());
     let others = result.labels.iter().filter(|(name, _)| *name != NAME);
@@ -49,9 +50,16 @@ pub(super) fn lost_series(
 
 /// Returns a selector that matches nothing since its rule was edited. If it still matches other series, the edit has excluded the result on
 /// purpose.
-fn lost_by_edit<'a>(traced: &TracedInputs, all_matched: &[Matched<'a>], since_ms: i64) -> Option<&'a Input> {
-    if traced.edited_ms? < since_ms {
-        return None;
+fn lost_by_edit<'a>(
+    traced: &TracedInputs,
+    all_matched: &[Matched<'a>],
+    since_ms: i64,
+    now_ms: i64,
+) -> Option<&'a Input> {
+    let edited_ms = traced.edited_ms.filter(|edited_ms| *edited_ms >= since_ms)?;
+    // The edit may have corrected a typo, so wait until the new version of the rule has stored its results.
+    if traced.lag_ms > 0 && now_ms - edited_ms < traced.lag_ms {
+        return all_matched.first().map(|matched| matched.input);
     }
     required(all_matched, |matched| !matched.has_series).first().copied()
 }

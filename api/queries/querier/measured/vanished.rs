@@ -146,7 +146,7 @@ impl Querier {
                 if search.missing[at].is_none() {
                     search.missing[at] = self
                         .handle
-                        .read(|state| lost_series(state, &outer, &all_matched, (at, &vanished[at])));
+                        .read(|state| lost_series(state, &outer, &all_matched, (at, &vanished[at]), at_ms));
                 }
             }
         }
