@@ -143,7 +143,7 @@ pub use runs::schedules::ScheduleProgress;
 pub use samples::cluster_readings::SCALING_COUNTER;
 pub use samples::markers::is_marked_unmeasured;
 pub use samples::may_have_cluster_series;
-pub use samples::sample_deletions::{counters_with_deleted_series, last_deletion};
+pub use samples::sample_deletions::{counters_with_deleted_series, last_deletion, last_deletions};
 pub use samples::sample_room::SampleRoom;
 pub use samples::servers;
 pub use scaling::machines::ClusterSize;

@@ -170,6 +170,11 @@ pub fn last_deletion(state: &State, counter: &Name) -> Option<Timestamp> {
     state.samples.last_deletions.get(counter).map(|at| **at)
 }
 
+/// Returns each counter whose samples have been deleted, with the time of the last deletion.
+pub fn last_deletions(state: &State) -> impl Iterator<Item = (&Name, &Counter, Timestamp)> {
+    state.samples.last_deletions.iter().filter_map(|(name, at)| Some((name, state.counter(name)?, **at)))
+}
+
 /// Returns the counters whose samples were deleted at or after `since`, and whose deleted series may still exist, because no later reading
 /// shows that they are gone. With `host`, only the series of that host count.
 pub fn counters_with_deleted_series<'a>(
@@ -177,11 +182,9 @@ pub fn counters_with_deleted_series<'a>(
     host: Option<&'a Name>,
     since: Timestamp,
 ) -> impl Iterator<Item = (&'a Name, &'a Counter)> {
-    let recent = state.samples.last_deletions.iter().filter(move |(_, at)| ***at >= since);
-    recent.filter_map(move |(name, at)| {
-        let counter = state.counter(name)?;
-        awaits_samples(state, (name, counter), host, **at).then_some((name, counter))
-    })
+    last_deletions(state)
+        .filter(move |&(name, counter, at)| at >= since && awaits_samples(state, (name, counter), host, at))
+        .map(|(name, counter, _)| (name, counter))
 }
 
 /// Whether a counter may have series that it has not stored again since they were deleted.
@@ -194,17 +197,12 @@ fn awaits_samples(
     if host.is_some_and(|host| !state.is_measured(host, name)) {
         return false;
     }
-    // A sender never says that it has sent all its series, and a rule also lacks a result while its inputs are not measured.
-    let has_no_readings = matches!(
-        counter.source,
-        CounterSource::Push
-            | CounterSource::RemoteWrite(_)
-            | CounterSource::Query(_)
-            | CounterSource::Record(_)
-    );
+    // A sender never says that it has sent all its series.
+    let is_pushed = matches!(counter.source, CounterSource::Push | CounterSource::RemoteWrite(_));
+    let fails_for_cluster = state.samples.failing_readings.iter().any(|((of, _), _)| of == name);
     // Allow for two readings, because some values are computed from the previous reading.
     let is_recent = state.globals.clock.wall.since(deleted) <= 2 * counter.interval + counter.timeout;
-    if has_no_readings || is_recent {
+    if is_pushed || fails_for_cluster || is_recent {
         return true;
     }
     let lacks_reading = |host: &Name| {
@@ -214,10 +212,7 @@ fn awaits_samples(
     };
     match host {
         Some(host) => lacks_reading(host),
-        None => {
-            state.samples.troubled_checks.iter().any(|(host, of)| of == name && lacks_reading(host))
-                || state.samples.failing_readings.iter().any(|((of, _), _)| of == name)
-        }
+        None => state.samples.troubled_checks.iter().any(|(host, of)| of == name && lacks_reading(host)),
     }
 }
 
@@ -300,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deleted_series_of_a_query_counter_may_exist_however_often_the_query_runs() {
+    fn a_deleted_series_of_a_query_counter_may_exist_until_the_query_has_run_again() {
         let mut driver = Driver::with_peers(1);
         driver.fleet(&["web01"]);
         let query = QueryCounter { query: "up".to_string(), scope: QueryScope::Cluster, default: None };
@@ -308,8 +303,9 @@ mod tests {
         driver
             .put("load1", Spec::Counter(Arc::new(Counter { source: CounterSource::Query(query), ..usual })));
         let before = store_and_delete(&mut driver);
-        driver.pass(600_000);
         assert!(may_exist(&driver, before));
+        driver.pass(600_000);
+        assert!(!may_exist(&driver, before));
     }
 
     #[test]

@@ -323,6 +323,36 @@ async fn deleted_samples_keep_alerts_until_new_samples_resolve_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
+async fn an_alert_on_the_deleted_samples_of_a_rule_follows_the_inputs_of_that_rule() {
+    let high = r#"{"mail": 500}"#;
+    let (host, plane) = with_json_counter(high).await;
+    plane.apply(&copies("queue"));
+    plane.apply(&triggers_on_copies());
+    let firing = "query-expr query-when rule";
+    let unmeasured = "query-expr? query-when? rule?";
+    let first = has_incidents(&plane, firing).await;
+    let delete_during_outage = || async {
+        host.write("queues", "not JSON");
+        has_incidents(&plane, unmeasured).await;
+        plane.cli_ok(&["samples", "delete", "--host=web01", "--yes"]);
+    };
+
+    delete_during_outage().await;
+    // Let the rules run for longer than they need to store their series again.
+    for _ in 0..20 {
+        assert_eq!(has_incidents(&plane, unmeasured).await, first);
+        tokio::time::sleep(Duration::from_secs(2)).await;
+    }
+    host.write("queues", high);
+    assert_eq!(has_incidents(&plane, firing).await, first);
+
+    delete_during_outage().await;
+    host.write("queues", r#"{"print": 1}"#);
+    has_incidents(&plane, "").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_successful_reading_without_a_deleted_series_ends_its_alert() {
     let (host, plane) = with_json_counter(r#"{"mail": 500}"#).await;
     let unrelated = json!({"kind": "counter", "name": "deploys", "type": "push", "clusters": ["web"]});

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rscaler_labels::{Labels, NAME};
 use rscaler_model::{Counter, CounterSource, Name, Timestamp};
 use rscaler_promql::Input;
-use rscaler_state::{State, counters_with_deleted_series};
+use rscaler_state::{State, counters_with_deleted_series, last_deletions};
 
 use super::recording_rules::{STORED_MS_MAX, TracedInputs};
 use super::vanished::{Vanished, is_inherited};
@@ -22,6 +22,38 @@ pub(super) struct Matched<'a> {
     pub(super) results: BTreeSet<usize>,
     /// The same results by the counter of their series, if that counter still exists.
     pub(super) results_by_counter: BTreeMap<Name, BTreeSet<usize>>,
+}
+
+impl Matched<'_> {
+    /// Adds the recording rules and query counters from whose deleted samples a result may have come, so that their inputs are checked
+    /// although no series leads to them.
+    pub(super) fn add_deleted_rules(
+        &mut self,
+        state: &State,
+        traced: &TracedInputs,
+        results: &BTreeSet<usize>,
+        vanished: &[Vanished],
+    ) {
+        for (name, counter, deleted) in last_deletions(state) {
+            let is_rule = matches!(counter.source, CounterSource::Query(_) | CounterSource::Record(_));
+            if !is_rule || !may_select(self.input, name, counter) {
+                continue;
+            }
+            for &at in results.difference(&self.results) {
+                let result = &vanished[at];
+                if deleted.0 >= inputs_seen_ms(traced, result)
+                    && !excludes(self.input, traced, &result.labels)
+                {
+                    self.results_by_counter.entry(name.clone()).or_default().insert(at);
+                }
+            }
+        }
+    }
+}
+
+/// A time at which the inputs still yielded the result. An edit or a deletion before it can't explain why the result has vanished.
+fn inputs_seen_ms(traced: &TracedInputs, result: &Vanished) -> i64 {
+    result.seen_ms - traced.outlasted_ms - STORED_MS_MAX
 }
 
 /// Among the selectors that lack series, returns those that the expression can't do without. It is normal that an operand of `or` finds
@@ -40,7 +72,7 @@ pub(super) fn lost_series(
     (at, result): (usize, &Vanished),
     now_ms: i64,
 ) -> Option<Labels> {
-    let since_ms = result.seen_ms - traced.outlasted_ms - STORED_MS_MAX;
+    let since_ms = inputs_seen_ms(traced, result);
     let input = lost_by_edit(traced, all_matched, since_ms, now_ms)
         .or_else(|| lost_by_deletion(state, traced, all_matched, (at, &result.labels), since_ms))?;
     let metric = input.matchers.iter().find(|matcher| matcher.name() == NAME).and_then(|name| name.exact());

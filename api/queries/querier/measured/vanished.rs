@@ -132,7 +132,8 @@ impl Querier {
             let times = (at_ms, lag_ms + outer.lag_ms);
             let mut all_matched = Vec::new();
             for input in &outer.inputs.selectors {
-                let matched = self.check_selector(input, &outer, times, &mut search)?;
+                let mut matched = self.check_selector(input, &outer, times, &mut search)?;
+                self.handle.read(|state| matched.add_deleted_rules(state, &outer, &results, vanished));
                 for (counter, related) in &matched.results_by_counter {
                     if traced.insert(counter.clone())
                         && let Some(inner) = self.trace_rule(&outer, input, counter)
