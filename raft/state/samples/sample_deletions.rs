@@ -199,7 +199,10 @@ fn awaits_samples(
     }
     // A sender never says that it has sent all its series.
     let is_pushed = matches!(counter.source, CounterSource::Push | CounterSource::RemoteWrite(_));
-    let fails_for_cluster = state.samples.failing_readings.iter().any(|((of, _), _)| of == name);
+    let fails_for_cluster = match host.and_then(|host| state.node(host)) {
+        Some(node) => state.cluster_reading_failure(name, &node.cluster).is_some(),
+        None => state.cluster_reading_failures().any(|(of, ..)| of == name),
+    };
     // Allow for two readings, because some values are computed from the previous reading.
     let is_recent = state.globals.clock.wall.since(deleted) <= 2 * counter.interval + counter.timeout;
     if is_pushed || fails_for_cluster || is_recent {
@@ -220,7 +223,9 @@ fn awaits_samples(
 mod tests {
     #![allow(clippy::unwrap_used)]
     use rscaler_command::{CheckBatch, CheckReport, Command};
-    use rscaler_model::{FailureKind, Kind, Parse, QueryCounter, QueryScope, Spec, SshCounter, Value, level};
+    use rscaler_model::{
+        ClusterSelector, FailureKind, Kind, Parse, QueryCounter, QueryScope, Spec, SshCounter, Value, level,
+    };
 
     use super::*;
     use crate::testing::*;
@@ -294,18 +299,40 @@ mod tests {
         assert!(!may_exist(&driver, before) && !may_exist_on_any_host(&driver, before));
     }
 
-    #[test]
-    fn a_deleted_series_of_a_query_counter_may_exist_until_the_query_has_run_again() {
+    fn with_query_counter() -> Driver {
         let mut driver = Driver::with_peers(1);
         driver.fleet(&["web01"]);
         let query = QueryCounter { query: "up".to_string(), scope: QueryScope::Cluster, default: None };
         let usual = counter(10).get::<Counter>().unwrap().clone();
+        let queried =
+            Counter { source: CounterSource::Query(query), clusters: vec![ClusterSelector::All], ..usual };
+        driver.put("load1", Spec::Counter(Arc::new(queried)));
         driver
-            .put("load1", Spec::Counter(Arc::new(Counter { source: CounterSource::Query(query), ..usual })));
+    }
+
+    #[test]
+    fn a_deleted_series_of_a_query_counter_may_exist_until_the_query_has_run_again() {
+        let mut driver = with_query_counter();
         let before = store_and_delete(&mut driver);
         assert!(may_exist(&driver, before));
         driver.pass(600_000);
         assert!(!may_exist(&driver, before));
+    }
+
+    #[test]
+    fn a_failing_query_keeps_deleted_series_only_in_its_own_cluster() {
+        for (failing, is_kept) in [("web", true), ("db", false)] {
+            let mut driver = with_query_counter();
+            driver.put("db", cluster());
+            let before = store_and_delete(&mut driver);
+            let failure = Some("no".to_string());
+            driver
+                .apply(Command::ClusterReading { counter: name("load1"), cluster: name(failing), failure })
+                .unwrap();
+            driver.pass(600_000);
+            assert_eq!(may_exist(&driver, before), is_kept, "{failing}");
+            assert!(may_exist_on_any_host(&driver, before), "{failing}");
+        }
     }
 
     #[test]

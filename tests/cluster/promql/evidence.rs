@@ -338,10 +338,11 @@ async fn an_alert_on_the_deleted_samples_of_a_rule_follows_the_inputs_of_that_ru
     };
 
     delete_during_outage().await;
-    // Let the rules run for longer than they need to store their series again.
-    for _ in 0..20 {
+    // The deletion includes `ALERTS`, so this counts the evaluations since. They take longer than the rules need to store series again.
+    let api = Api::of_peer(&plane, 0);
+    for evaluations in [20, 40] {
+        api.until_found(&format!("count_over_time(ALERTS{{alertname='rule'}}[5m]) >= {evaluations}")).await;
         assert_eq!(has_incidents(&plane, unmeasured).await, first);
-        tokio::time::sleep(Duration::from_secs(2)).await;
     }
     host.write("queues", high);
     assert_eq!(has_incidents(&plane, firing).await, first);
