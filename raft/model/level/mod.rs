@@ -7,7 +7,9 @@
 pub(crate) mod leveled;
 
 /// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
-pub const FEATURE_LEVEL: u16 = HOST_IDENTITY;
+pub const FEATURE_LEVEL: u16 = 14;
+/// The level of the previous release. A rolling upgrade starts from it, and a peer does no work until the log has it.
+pub const PREVIOUS_RELEASE: u16 = 13;
 /// The level that every version supports.
 pub const FIRST: u16 = 1;
 /// Samples may be compressed, and proposals may wait at the leader for its next write.
@@ -131,3 +133,5 @@ pub const SERVER_OPTIONS: u16 = 13;
 pub const SENT_FILES: u16 = 13;
 /// The state records whether a series without labels has ended because it is gone, or because it was not measured.
 pub const UNMEASURED_SERIES: u16 = 13;
+/// A remembered refusal counts with a fixed size, so its sentence can be reworded.
+pub const FREE_WORDING: u16 = 14;
