@@ -3,8 +3,6 @@
 
 #[path = "tidy/promises.rs"]
 mod promises;
-#[path = "tidy/state_topics.rs"]
-mod state_topics;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -8,8 +8,7 @@
 //! folder can change them. Other topics read them, and ask for changes, through its methods. All topics share the globals (clock,
 //! settings, sequences of ids) and the series store.
 //!
-//! The table is in the order of imports: a module imports only from those above it, which a test in `tests/tidy` checks. This order
-//! does not hold for calls. Every topic adds methods to [`State`], and any topic can call those without an import. So a run that ends
+//! The table is an order for reading, with the basic modules first. Topics call each other in both directions: a run that ends
 //! calls into `releases`, and almost every topic reads the objects.
 //!
 //! | module | has |

@@ -158,7 +158,7 @@ impl State {
                 self.fail_lost_host(run, name);
             }
             self.balancing.quiet.remove(name);
-            self.forget_in_releases(left, name);
+            crate::releases::versioned::host_left(self, left, name);
             self.forget_in_rollouts(name);
         }
         match joined {

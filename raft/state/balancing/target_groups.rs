@@ -12,6 +12,7 @@ use rscaler_model::{
 
 use super::{Absence, versioned};
 use crate::State;
+use crate::scaling::ownership::awaits_provider;
 
 /// After this many failed attempts to install a missed release, a new instance serves again without the release.
 const TRIES_MAX: u32 = 5;
@@ -270,7 +271,7 @@ fn profile_of_host(state: &State, node: &Name) -> Option<Name> {
 }
 
 pub(super) fn wants<'a>(state: &State, cluster: &Name, nodes: Vec<&'a Name>) -> BTreeMap<&'a Name, Want> {
-    if state.awaits_provider(cluster) {
+    if awaits_provider(state, cluster) {
         return nodes.into_iter().map(|node| (node, Want::Unchanged)).collect();
     }
     let members = state.members_of(cluster);

@@ -199,11 +199,6 @@ impl State {
         may_have_orders(self, host) || may_be_rebuilt(self, host)
     }
 
-    /// Whether the key check of a host has no answer yet.
-    pub(crate) fn has_open_key_check(&self, host: &Name) -> bool {
-        awaits_key(self, host)
-    }
-
     /// The hosts whose key check began so recently that its answer is worth waiting for.
     pub(crate) fn hosts_expecting_key(&self) -> impl Iterator<Item = &Name> {
         hosts_to_probe(self).filter(|host| expects_key_soon(self, host))

@@ -19,6 +19,7 @@ pub(super) use tables::Tables;
 
 use crate::limits::INCIDENTS_BYTES;
 use crate::text::{DETAIL_BYTES_MAX, shorten};
+use crate::triggers::versioned::criterion_to_keep;
 use crate::{Notice, State};
 use rscaler_model::{
     Alert, DAY, EntryKind, Fact, Incident, IncidentEnd, IncidentEntry, Name, Paging, Silence, Timestamp,
@@ -176,7 +177,7 @@ impl State {
     }
 
     fn open_incident(&mut self, mut incident: Incident, alert: &Alert) -> u64 {
-        if let Some(criterion) = self.criterion_to_keep(&incident.trigger)
+        if let Some(criterion) = criterion_to_keep(self, &incident.trigger)
             && self.has_room_for_entries()
         {
             incident.criterion = Some(criterion);

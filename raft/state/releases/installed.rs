@@ -6,6 +6,7 @@ use rscaler_model::{FailureKind, Name, Run, TaskId};
 
 use super::{difference, history, results, versioned};
 use crate::balancing::host::{HostRelease, Unconfirmed};
+use crate::identity::awaits_key;
 use crate::{Notice, State};
 
 impl std::fmt::Display for Unconfirmed {
@@ -40,7 +41,7 @@ pub fn unconfirmed(state: &State, host: &Name, job: &Name) -> Option<Unconfirmed
     let stored = state.releases_on(host).get(job)?.unconfirmed;
     let shows_other_key =
         state.checks_of(host).any(|(_, check)| matches!(check.failure, Some((FailureKind::HostKey, _))));
-    let may_be_other_machine = shows_other_key || state.has_open_key_check(host);
+    let may_be_other_machine = shows_other_key || awaits_key(state, host);
     stored.or(may_be_other_machine.then_some(Unconfirmed::KeyChanged))
 }
 

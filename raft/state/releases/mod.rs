@@ -11,7 +11,6 @@ mod deviations;
 pub(crate) mod difference;
 pub(crate) mod frozen;
 pub(crate) mod history;
-mod hooks;
 pub(crate) mod inputs;
 pub(crate) mod installed;
 pub(crate) mod key_changes;

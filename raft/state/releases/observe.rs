@@ -8,6 +8,7 @@ use super::{Release, difference, history, key_changes, versioned};
 use crate::State;
 use crate::balancing::drains::was_absent;
 use crate::balancing::host::Unconfirmed;
+use crate::scaling::ownership::awaits_provider;
 use crate::target_groups::{must_leave_first, serves_after_failure};
 
 /// Whether a cluster without machines or balancers has work for the planner.
@@ -65,7 +66,7 @@ fn lagging(state: &State, cluster: &Name, host: &Name, has_open_run: bool) -> Op
     let needs_drain = next.is_some_and(|release| difference::needs_drain(state, cluster, release));
     // A restored cluster counts all hosts as listed, and can't update its balancers yet. So ignore the listing until its provider has
     // answered.
-    let is_listed = state.is_listed(cluster, host) && !state.awaits_provider(cluster);
+    let is_listed = state.is_listed(cluster, host) && !awaits_provider(state, cluster);
     Some(LaggingHost {
         name: host.clone(),
         next: next.map(|release| release.number),

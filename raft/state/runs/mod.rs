@@ -241,7 +241,7 @@ impl State {
             drop(run);
             return self.ask_for_approval(id, index);
         }
-        self.before_release_step(&run, step);
+        crate::releases::versioned::before_step(self, &run, step);
         if self.waits_for_message(&run)
             || self.waits_for_machine(&run, index)
             || self.waits_for_drain(&run, index)

@@ -27,10 +27,6 @@ impl State {
         self.plan(&first.plan)?.kind.changes_machines().then_some(node)
     }
 
-    pub(crate) fn gate(&mut self, run: &Run, index: u32) -> Gate {
-        super::versioned::gate(self, run, index)
-    }
-
     pub(super) fn gate_of_machine(&mut self, run: &Run, index: u32) -> Gate {
         let Some(node) = self.machine_of_step(run, index) else {
             return Gate::Open;

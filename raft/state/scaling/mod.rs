@@ -23,7 +23,7 @@ mod schedules;
 mod shrinking;
 pub(super) mod situation;
 pub(super) mod tables;
-mod versioned;
+pub(crate) mod versioned;
 pub(super) mod zones;
 
 #[cfg(test)]

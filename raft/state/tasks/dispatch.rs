@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use super::queue::{Line, TASKS_PER_NODE_MAX};
 use super::retry_pauses::total_pause;
+use crate::messages::versioned::holds_attempt;
 use crate::peers::capabilities::able;
 use crate::{Notice, Preview, State};
 use rscaler_command::Effect;
@@ -90,7 +91,7 @@ impl State {
                 .collect();
             let Some(id) = self.tasks.queue.next(&full) else { break };
             let Some((line, needs)) = self.line_of(id) else { break };
-            if self.holds_attempt(id) {
+            if holds_attempt(self, id) {
                 self.unqueue(id);
                 self.tasks.delay(id, now + OUTDATED_PAUSE);
                 self.enqueue(id, now + OUTDATED_PAUSE);

@@ -1,6 +1,5 @@
 //! What a trigger watches, in the form that its incidents keep.
 
-use super::versioned;
 use crate::State;
 use rscaler_model::{ClusterSelector, Criterion, CriterionTest, Name, Trigger, TriggerSource};
 
@@ -38,7 +37,7 @@ fn names_in(expr: &str) -> impl Iterator<Item = Name> {
     words.filter(|word| !word.is_empty()).filter_map(|word| Name::new(word).ok())
 }
 
-/// The current version of the rule for [`State::criterion_to_keep`].
+/// Returns the criterion of a trigger that a new incident stores, unless its texts are too large.
 pub(super) fn unless_too_large(state: &State, trigger: &Name) -> Option<Criterion> {
     let trigger = state.trigger(trigger)?;
     if trigger.expression().is_some_and(|expression| expression.rule.expr.len() > KEPT_BYTES_MAX) {
@@ -61,11 +60,4 @@ fn bytes_of_texts(Criterion { test, clusters, units }: &Criterion) -> usize {
         clusters.iter().filter_map(ClusterSelector::name).map(|cluster| cluster.as_str().len()).sum();
     let of_units: usize = units.iter().map(|(name, unit)| name.as_str().len() + unit.len()).sum();
     of_test + of_clusters + of_units
-}
-
-impl State {
-    /// Returns the criterion of a trigger that a new incident stores.
-    pub(crate) fn criterion_to_keep(&self, trigger: &Name) -> Option<Criterion> {
-        versioned::criterion_to_keep(self, trigger)
-    }
 }

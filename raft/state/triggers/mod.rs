@@ -20,7 +20,7 @@ pub(super) mod missing_samples;
 mod rate_limits;
 mod tables;
 pub(super) mod trigger_keys;
-mod versioned;
+pub(crate) mod versioned;
 pub(super) mod watches;
 pub(super) mod window_names;
 pub(super) mod windows;

@@ -222,10 +222,3 @@ pub fn is_muted_by_name(state: &State, alert: &Alert, now: Timestamp) -> bool {
             && !selector.matches(&unnamed)
     })
 }
-
-impl State {
-    /// Whether the next attempt of a task that sends a message has to wait. Called before the task is given to a peer.
-    pub(crate) fn holds_attempt(&self, task: TaskId) -> bool {
-        super::versioned::holds_attempt(self, task)
-    }
-}

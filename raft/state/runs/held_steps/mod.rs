@@ -98,7 +98,7 @@ impl State {
     pub(super) fn waits_for_machine(&mut self, run: &Run, index: u32) -> bool {
         let catches_up =
             self.waits_for_catch_up(run).map(|node| Gate::Closed(StepWait::HostCatchingUp(node)));
-        match catches_up.unwrap_or_else(|| self.gate(run, index)) {
+        match catches_up.unwrap_or_else(|| crate::scaling::versioned::gate(self, run, index)) {
             Gate::Open => return false,
             Gate::Closed(why) => self.hold_run(run.id, index, why),
             Gate::Failed(why) => self.fail_step(run.id, index, &why),

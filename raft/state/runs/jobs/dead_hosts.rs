@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use crate::balancing::drains::was_absent;
+use crate::releases::versioned::passes_over_failure;
 use crate::runs::versioned;
 use crate::task_facts::{failed_hosts, missed_hosts};
 use crate::{Absence, State};
@@ -134,7 +135,7 @@ impl State {
         };
         let run = self.run(task.run)?;
         let is_tolerated =
-            nodes.iter().all(|node| was_absent(self, run.id, node)) || self.passes_over_failure(run, step);
+            nodes.iter().all(|node| was_absent(self, run.id, node)) || passes_over_failure(self, run, step);
         (!nodes.is_empty() && is_tolerated && self.has_others(run, task.step, &nodes)).then_some(nodes)
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::balancing::drains::was_absent;
+use crate::releases::versioned::{broken_by_rollback, is_closing_message, stops_at};
 use crate::runs::jobs::placement;
 use crate::task_facts::failed_hosts;
 use crate::tasks::facts::was_false_before;
@@ -85,7 +86,7 @@ impl State {
 
     /// Whether a step has failed in a way that requires the earlier work to be rolled back.
     pub(in crate::runs) fn calls_for_rollback(&self, run: &Run, step: &rscaler_model::RunStep) -> bool {
-        super::super::can_be_undone(step) && !self.is_closing_message(run, step)
+        super::super::can_be_undone(step) && !is_closing_message(self, run, step)
     }
 
     fn effects_of(&self, run: &Run, id: TaskId) -> Vec<Effect> {
@@ -219,7 +220,7 @@ impl State {
                 is_canary || rollout.failures as usize > rollout.pace.max_failures.of(rollout.total as usize);
         });
         self.drain_failed(id, node);
-        if is_too_many && self.run(id).is_some_and(|run| self.stops_at(run, node)) {
+        if is_too_many && self.run(id).is_some_and(|run| stops_at(self, run, node)) {
             self.stop_rollout(id, Stop::Failure);
         }
     }
@@ -290,7 +291,7 @@ impl State {
         if is_watched && let Some((trigger, node)) = self.first_alert_in(rollout) {
             return Some((format!("alert `{trigger}` has begun on `{node}`"), node));
         }
-        let node = self.broken_by_rollback(run)?;
+        let node = broken_by_rollback(self, run)?;
         Some((format!("`{node}` fails its health check since the rollback"), node))
     }
 

@@ -409,11 +409,6 @@ fn follows(state: &State, cluster: &Name) -> bool {
 }
 
 impl State {
-    /// Calls [`awaits_provider`]. This method exists for the topics that may not import this module.
-    pub(crate) fn awaits_provider(&self, cluster: &Name) -> bool {
-        awaits_provider(self, cluster)
-    }
-
     /// Whether a restored cluster does not know its present hosts yet.
     pub(crate) fn awaits_hosts(&self, cluster: &Name) -> bool {
         wait_for_hosts(self, cluster).is_some()
