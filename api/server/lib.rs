@@ -33,7 +33,7 @@ mod sample_usage;
 mod sync_stream;
 mod upgrade;
 
-pub use routes::plane::troubles::report::report_findings;
+pub use routes::plane::issues::report::report_findings;
 
 pub use context::Context;
 pub use routes::fleet::scaling_explanation::explain_scaling;

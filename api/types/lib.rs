@@ -40,7 +40,7 @@ pub use monitoring::connection_check::{
     ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest, OfferedHostKey, ReportedStep,
 };
 pub use monitoring::counter_trial::{CounterQuestion, CounterTrial, TriedSample, TryCounter};
-pub use monitoring::delivery::DeliveryTrouble;
+pub use monitoring::delivery::DeliveryIssue;
 pub use monitoring::found_jvm::{FoundJvm, FoundJvms, WatchJvm, WatchedJvm};
 pub use monitoring::found_service::{FoundService, FoundServices};
 pub use monitoring::hold::{FiringHold, Hold, HoldType};
@@ -118,6 +118,7 @@ pub use plane::backups::{
 pub use plane::event::{AuditLink, Event, EventType, Evidence};
 pub use plane::fact::{EventSeverity, Fact};
 pub use plane::history::{HistoryEntry, Undo};
+pub use plane::issue::Issue;
 pub use plane::login::{
     Identity, Login, LoginAnswer, LoginProvider, LoginProviders, NewSession, PasswordChange, ProviderAnswer,
     Redirect, Session,
@@ -128,7 +129,6 @@ pub use plane::reference::Reference;
 pub use plane::rights::{GivenRights, Grant, Role};
 pub use plane::settings::Settings;
 pub use plane::steadiness::{LikelyCause, Steadiness};
-pub use plane::trouble::Trouble;
 pub use plane::usage::{Counts, Usage};
 pub use plane::watch::{Change, Changes};
 pub use problem::Problem;

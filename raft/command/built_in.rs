@@ -9,7 +9,7 @@ pub const CAUSED_BY_HOST: &str = "caused_by_host";
 
 macro_rules! built_in {
     ($($(#[$doc:meta])* $variant:ident: $name:literal, $hold_secs:literal;)+) => {
-        /// A trigger with which the control plane reports its own troubles. `apply` reads this table, so a change needs a feature level.
+        /// A trigger with which the control plane reports its own issues. `apply` reads this table, so a change needs a feature level.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
         pub enum BuiltIn {
             $($(#[$doc])* $variant,)+

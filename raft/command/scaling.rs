@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use rscaler_model::level::{MACHINE_FACTS, PLANS, ROTATION, SCALING};
-use rscaler_model::{Measured, Name, Purpose, Sign, Timestamp, stored};
+use rscaler_model::{DataStatus, Measured, Name, Purpose, Timestamp, stored};
 
 /// A change of [`super::Command::Renew`].
 #[stored(variants = 5, fields = 1)]
@@ -93,8 +93,8 @@ pub struct PolicyReadings {
     pub unmatched: BTreeMap<Purpose, String>,
     /// Says for each expression how fresh the series of the relevant nodes are. For a scaling rule, it lists the nodes that are not
     /// measured, and the key `None` holds the time of the rule's samples.
-    #[since(ROTATION)]
-    pub signs: BTreeMap<Purpose, BTreeMap<Option<Name>, Sign>>,
+    #[since(ROTATION, tag = "PolicyReadings.signs")]
+    pub data_statuses: BTreeMap<Purpose, BTreeMap<Option<Name>, DataStatus>>,
 }
 
 impl PolicyReadings {
@@ -102,8 +102,8 @@ impl PolicyReadings {
     pub const VALUES_MAX: usize = 20_000;
 
     /// Returns how fresh a node's series are for an expression. Returns `None` if the node has no series that the expression reads.
-    pub fn sign(&self, purpose: Purpose, node: Option<&Name>) -> Option<Sign> {
-        self.signs.get(&purpose)?.get(&node.cloned()).copied()
+    pub fn data_status(&self, purpose: Purpose, node: Option<&Name>) -> Option<DataStatus> {
+        self.data_statuses.get(&purpose)?.get(&node.cloned()).copied()
     }
 }
 

@@ -468,7 +468,7 @@ pub fn policy_readings() -> crate::PolicyReadings {
         at: Timestamp(1),
         results: results.into(),
         unmatched,
-        signs: Default::default(),
+        data_statuses: Default::default(),
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_model::health::{Health, Verdict};
-use rscaler_model::{Elapsed, Machine, MachineStage, Name, ReplaceReason, Scaling, Sign, Timestamp};
+use rscaler_model::{DataStatus, Elapsed, Machine, MachineStage, Name, ReplaceReason, Scaling, Timestamp};
 
 use crate::observed_balancers::Balancers;
 use crate::observed_releases::Releases;
@@ -137,7 +137,7 @@ pub struct Readings {
     /// Whether the health check's expression `unhealthy` returns this host.
     pub is_named: bool,
     /// How fresh the readings for the health check are.
-    pub sign: Option<Sign>,
+    pub data_status: Option<DataStatus>,
     /// Whether the host did not answer the last login attempt.
     pub is_silent: bool,
     /// Whether the last reading of the host's exporters, sites and JVMs has succeeded. Filled only for a silent host.

@@ -164,7 +164,12 @@ mod tests {
             (0..).map(|at| at * MINUTES).zip(values.iter().map(of)).collect()
         };
         let kept = Kept::pair(&points(|values| values.0), &points(|values| values.1));
-        let key = SeriesKey { counter: "load1".into(), node: "web01".into(), jvm: None, instance: None };
+        let key = SeriesKey {
+            counter: "load1".into(),
+            node: "web01".into(),
+            target_labels: None,
+            own_labels: None,
+        };
         let series = [(key, Duration::from_secs(10), kept)];
         let to = Timestamp(5 * MINUTES);
         let found = replay_kept(

@@ -95,7 +95,7 @@ pub use scaling::machine::{Application, Machine, MachineReport, MachineSource, M
 pub use scaling::machine_facts::{
     Balancer, FailedSubnet, MachineChoice, MachineFacts, MachineWait, OrderMiss, Registration,
 };
-pub use scaling::service::{Cordon, Service, Sign};
+pub use scaling::service::{Cordon, DataStatus, Service};
 pub use scaling::target_groups;
 pub use scaling::{Renewal, RuleInput, Scaling, ScalingDecision, ScalingFailure, Want};
 pub use sealed::Sealed;

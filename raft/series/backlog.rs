@@ -197,7 +197,7 @@ mod tests {
     fn catching_up(series: usize) -> (SeriesStore, Vec<SeriesId>) {
         let mut store = SeriesStore::new();
         let nodes: Vec<_> = (0..series).map(|number| format!("web{number}")).collect();
-        let key = |node| KeyRef { counter: "queue", node, jvm: None, instance: None };
+        let key = |node| KeyRef { counter: "queue", node, target_labels: None, own_labels: None };
         let ids: Vec<_> =
             nodes.iter().map(|node| store.make(NOW, key(node), Some("token/agent")).unwrap()).collect();
         store.expect_backlog(NOW, ids[0]);
@@ -258,7 +258,10 @@ mod tests {
         crate::labelled::write_set("queue", &mut [], &mut set);
         let mut store = restarted(SeriesStore::new());
         let id = store
-            .intern(NOW, KeyRef { counter: "a", node: "", jvm: Some(&target), instance: Some(&set) })
+            .intern(
+                NOW,
+                KeyRef { counter: "a", node: "", target_labels: Some(&target), own_labels: Some(&set) },
+            )
             .unwrap();
         let last = i64::from(SEAL_SAMPLES);
         for position in (0..last - 1).chain([last, last - 1]) {

@@ -80,7 +80,7 @@ pub(super) type Sets = HashMap<Arc<str>, SeriesId, RandomState>;
 
 /// Splits the key of a series with labels into the key of its target and its label set. Returns `None` for other series.
 fn split_set(key: KeyRef<'_>) -> Option<(KeyRef<'_>, &str)> {
-    Some((KeyRef { instance: None, ..key }, key.target().and(key.instance)?))
+    Some((KeyRef { own_labels: None, ..key }, key.target().and(key.own_labels)?))
 }
 
 /// The series of a node. Each node has its own map of keys, because a single map of all keys would take most of a second to
@@ -100,7 +100,7 @@ struct OfNode {
 
 impl OfNode {
     fn add_key(&mut self, key: Arc<SeriesKey>, id: SeriesId) {
-        let Some(((target, _), set)) = split_set(key.parts()).zip(key.instance.clone()) else {
+        let Some(((target, _), set)) = split_set(key.parts()).zip(key.own_labels.clone()) else {
             self.make_room(&key.node);
             self.keys.insert(Shared(key), id);
             return;
@@ -108,7 +108,7 @@ impl OfNode {
         if let Some(sets) = self.targets.get_mut(&target as &dyn Parts) {
             sets.insert(set, id);
         } else {
-            let target = SeriesKey { instance: None, ..SeriesKey::clone(&key) };
+            let target = SeriesKey { own_labels: None, ..SeriesKey::clone(&key) };
             self.targets.insert(Shared(Arc::new(target)), Sets::from_iter([(set, id)]));
         }
     }
@@ -468,14 +468,14 @@ fn shared<V>(entry: Option<(&Arc<str>, V)>, name: &str) -> Arc<str> {
 }
 
 fn own_text(key: &SeriesKey) -> u64 {
-    [&key.jvm, &key.instance].into_iter().flatten().map(|text| text.len() as u64).sum()
+    [&key.target_labels, &key.own_labels].into_iter().flatten().map(|text| text.len() as u64).sum()
 }
 
 fn entry_hash(id: SeriesId, key: &SeriesKey, born_ms: i64, client: Option<&str>) -> u64 {
     let mut low = crc32fast::Hasher::new();
     let mut high = crc32fast::Hasher::new_with_initial(0x9E37_79B9);
     let parts = key.parts();
-    for part in [Some(parts.counter), Some(parts.node), parts.jvm, parts.instance, client] {
+    for part in [Some(parts.counter), Some(parts.node), parts.target_labels, parts.own_labels, client] {
         let tag = [u8::from(part.is_some())];
         let part = part.unwrap_or_default().as_bytes();
         for hasher in [&mut low, &mut high] {
@@ -494,7 +494,7 @@ mod tests {
     use super::*;
 
     fn key<'a>(counter: &'a str, node: &'a str, instance: Option<&'a str>) -> KeyRef<'a> {
-        KeyRef { counter, node, jvm: None, instance }
+        KeyRef { counter, node, target_labels: None, own_labels: instance }
     }
 
     #[test]

@@ -67,8 +67,8 @@ fn rows() -> Vec<Entry> {
     let key = SeriesKey {
         counter: "load1".into(),
         node: "web01".into(),
-        jvm: Some("app".into()),
-        instance: Some("0".into()),
+        target_labels: Some("app".into()),
+        own_labels: Some("0".into()),
     };
     for index in 0..100 {
         let at = At { index: index as u64 + 1, now_ms: START + index * 1000 };

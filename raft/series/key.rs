@@ -2,7 +2,7 @@
 //!
 //! A series is the name of a metric, labels, and an [`Owner`]. Its key holds these in four texts, whose forms are stored:
 //!
-//! | Series of | `jvm` | `instance` |
+//! | Series of | `target_labels` | `own_labels` |
 //! | --- | --- | --- |
 //! | exporters and agents | a target: see [`super::labelled`] | a label set |
 //! | scripts, JVMs, queries and pushes | the label `jvm` | the label `instance` |
@@ -30,10 +30,9 @@ impl fmt::Display for SeriesId {
     }
 }
 
-/// The name of a series, which identifies it. Keys are ordered by counter, node, JVM and instance.
+/// The name of a series, which identifies it. Keys are ordered by their fields.
 ///
-/// A [labelled](super::labelled) series uses the last two fields for its target and its label set, but the fields keep the names that they
-/// had in earlier releases. Make the key of such a series with [`KeyRef::labelled`], and read it with [`KeyRef::labels`],
+/// Make the key of a [labelled](super::labelled) series with [`KeyRef::labelled`], and read it with [`KeyRef::labels`],
 /// [`KeyRef::target`] and [`KeyRef::label_set`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SeriesKey {
@@ -41,10 +40,10 @@ pub struct SeriesKey {
     pub counter: Arc<str>,
     /// The node on which the series is measured. For a series without a node, this is the [`cluster_place`] of its cluster, or is empty.
     pub node: Arc<str>,
-    /// The JVM on the node, for counters that read JVMs.
-    pub jvm: Option<Arc<str>>,
-    /// Distinguishes several values of the same counter, such as those of file systems or MBeans.
-    pub instance: Option<Arc<str>>,
+    /// Says what was read on the node: the labels of an exporter or agent, or the name of a JVM.
+    pub target_labels: Option<Arc<str>>,
+    /// Distinguishes the series of one target: a label set, or an instance such as a file system or an MBean.
+    pub own_labels: Option<Arc<str>>,
 }
 
 /// The text that replaces the node's name in the keys of a whole cluster's series. No node can have this name.
@@ -90,7 +89,7 @@ impl<'a> Owner<'a> {
     }
 }
 
-/// The text for [`SeriesKey::instance`] of a pushed series that has other labels than `jvm` and `instance`.
+/// The text for [`SeriesKey::own_labels`] of a pushed series that has other labels than `jvm` and `instance`.
 pub fn write_instance(labels: &Labels) -> String {
     format!("{MARK}{}", labels.packed())
 }
@@ -103,12 +102,12 @@ impl SeriesKey {
     /// then takes over its present key; see [`super::SeriesStore::set_future_aside`].
     pub(super) fn set_aside(&self, id: SeriesId) -> SeriesKey {
         let instance = self.parts().instance_text().map_or_else(String::new, |text| format!(" {text}"));
-        SeriesKey { instance: Some(format!("{SET_ASIDE}{}{instance}", id.0).into()), ..self.clone() }
+        SeriesKey { own_labels: Some(format!("{SET_ASIDE}{}{instance}", id.0).into()), ..self.clone() }
     }
 
     /// Whether the series was set aside. It then gets no more samples.
     pub fn is_set_aside(&self) -> bool {
-        self.instance.as_deref().is_some_and(|instance| instance.starts_with(SET_ASIDE))
+        self.own_labels.as_deref().is_some_and(|instance| instance.starts_with(SET_ASIDE))
     }
 
     /// Whether its node is the [`super::former_place`] of a node that was removed or has moved. It then gets no more samples.
@@ -125,7 +124,7 @@ impl SeriesKey {
     pub fn shown(self: &Arc<Self>) -> Arc<SeriesKey> {
         match self.parts().instance_text() {
             Some(Cow::Owned(text)) => {
-                Arc::new(SeriesKey { instance: Some(text.into()), ..Self::clone(self) })
+                Arc::new(SeriesKey { own_labels: Some(text.into()), ..Self::clone(self) })
             }
             _ => Arc::clone(self),
         }
@@ -141,8 +140,8 @@ impl SeriesKey {
         KeyRef {
             counter: &self.counter,
             node: &self.node,
-            jvm: self.jvm.as_deref(),
-            instance: self.instance.as_deref(),
+            target_labels: self.target_labels.as_deref(),
+            own_labels: self.own_labels.as_deref(),
         }
     }
 }
@@ -161,22 +160,27 @@ pub struct KeyRef<'a> {
     pub counter: &'a str,
     /// Borrowed from [`SeriesKey::node`].
     pub node: &'a str,
-    /// The JVM, if any.
-    pub jvm: Option<&'a str>,
-    /// The instance, if any.
-    pub instance: Option<&'a str>,
+    /// Borrowed from [`SeriesKey::target_labels`].
+    pub target_labels: Option<&'a str>,
+    /// Borrowed from [`SeriesKey::own_labels`].
+    pub own_labels: Option<&'a str>,
 }
 
 impl<'a> KeyRef<'a> {
     /// Builds the key of a series with labels. `target` holds the labels of its target. `label_set` holds the name of the metric and the
     /// series' own labels.
     pub fn labelled(counter: &'a str, node: &'a str, target: &'a str, label_set: &'a str) -> KeyRef<'a> {
-        KeyRef { counter, node, jvm: Some(target), instance: Some(label_set) }
+        KeyRef { counter, node, target_labels: Some(target), own_labels: Some(label_set) }
     }
 
     /// A key without a label set, which sorts before the keys of all series of a target.
     pub fn of_target(target: &'a Target) -> KeyRef<'a> {
-        KeyRef { counter: &target.counter, node: &target.place, jvm: Some(&target.text), instance: None }
+        KeyRef {
+            counter: &target.counter,
+            node: &target.place,
+            target_labels: Some(&target.text),
+            own_labels: None,
+        }
     }
 
     /// Where the series was measured.
@@ -192,8 +196,8 @@ impl<'a> KeyRef<'a> {
     /// Returns the name of the metric and all labels, except the owner's `node` and `cluster`. The order is unspecified.
     #[inline]
     pub fn labels(self) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let jvm = self.jvm.unwrap_or_default();
-        let instance = self.instance.unwrap_or_default();
+        let jvm = self.target_labels.unwrap_or_default();
+        let instance = self.own_labels.unwrap_or_default();
         let none = LabelsRef::of_packed("");
         let ([metric, jvm, instance], packed) = match (self.target(), self.pushed_labels()) {
             (Some(target), _) => {
@@ -211,25 +215,25 @@ impl<'a> KeyRef<'a> {
     /// selector.
     pub fn instance_text(self) -> Option<Cow<'a, str>> {
         let selector = self.pushed_labels().map(|labels| Labels::new(labels.iter()).to_string().into());
-        selector.or(self.instance.map(Cow::Borrowed))
+        selector.or(self.own_labels.map(Cow::Borrowed))
     }
 
     /// The target, if the series is of an exporter or an agent.
     #[inline]
     pub fn target(self) -> Option<&'a str> {
-        self.jvm.filter(|jvm| is_target(jvm))
+        self.target_labels.filter(|text| is_target(text))
     }
 
     /// Returns the label set: the name of the metric and the labels that are not part of the target. Returns `None` if the series has no
     /// target.
     #[inline]
     pub fn label_set(self) -> Option<&'a str> {
-        self.target().and(self.instance)
+        self.target().and(self.own_labels)
     }
 
     #[inline]
     fn pushed_labels(self) -> Option<LabelsRef<'a>> {
-        let labels = LabelsRef::of_packed(self.instance?.strip_prefix(MARK)?);
+        let labels = LabelsRef::of_packed(self.own_labels?.strip_prefix(MARK)?);
         // A plain instance may be any text. It is read as labels only if these are valid, and none of them would replace a
         // label of the key or of the owner.
         let are_valid = !labels.packed().is_empty()
@@ -243,8 +247,8 @@ impl<'a> KeyRef<'a> {
         SeriesKey {
             counter: self.counter.into(),
             node: self.node.into(),
-            jvm: self.jvm.map(Into::into),
-            instance: self.instance.map(Into::into),
+            target_labels: self.target_labels.map(Into::into),
+            own_labels: self.own_labels.map(Into::into),
         }
     }
 }
@@ -269,7 +273,7 @@ mod tests {
             (Some("app"), Some(&pushed), r#"orders{instance="x", jvm="app", shop="a\"b"}"#),
             (None, Some(&forged), r#"orders{instance="\u0000\u0004node\u0002db"}"#),
         ] {
-            let key = KeyRef { counter: "orders", node: "web01", jvm, instance };
+            let key = KeyRef { counter: "orders", node: "web01", target_labels: jvm, own_labels: instance };
             assert_eq!(Labels::new(key.labels()).to_string(), expected);
             assert!(expected.starts_with(key.metric()));
         }

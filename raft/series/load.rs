@@ -290,7 +290,7 @@ fn read_key<'a>(reader: &mut Reader<'a>) -> Result<(KeyRef<'a>, Option<&'a str>)
     let jvm = if flags & 1 != 0 { Some(reader.str()?) } else { None };
     let instance = if flags & 2 != 0 { Some(reader.str()?) } else { None };
     let client = if flags & 4 != 0 { Some(reader.str()?) } else { None };
-    Ok((KeyRef { counter, node, jvm, instance }, client))
+    Ok((KeyRef { counter, node, target_labels: jvm, own_labels: instance }, client))
 }
 
 fn refused(reader: &mut Reader<'_>) -> Result<Refused, Bad> {

@@ -166,7 +166,7 @@ fn node(name: u8) -> &'static str {
 }
 
 fn key(name: u8) -> KeyRef<'static> {
-    KeyRef { counter: "c", node: node(name), jvm: None, instance: None }
+    KeyRef { counter: "c", node: node(name), target_labels: None, own_labels: None }
 }
 
 #[derive(Debug, Clone)]
@@ -614,7 +614,8 @@ fn damaged_rows_do_not_load() {
 fn the_bytes_of_rows_are_pinned() {
     let mut store = SeriesStore::new();
     let at = At { index: 7, now_ms: START };
-    let key = KeyRef { counter: "heap", node: "web1", jvm: Some("tomcat"), instance: Some("eden") };
+    let key =
+        KeyRef { counter: "heap", node: "web1", target_labels: Some("tomcat"), own_labels: Some("eden") };
     let id = store.intern(at, key).unwrap();
     for i in 0..40 {
         store.push(at, id, START - 400_000 + i * 10_000, 1.25 * i as f64).unwrap();

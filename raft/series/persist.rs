@@ -121,9 +121,11 @@ impl SeriesStore {
 pub(super) const OLDEST: u8 = 0;
 
 fn put_key(out: &mut Vec<u8>, key: KeyRef<'_>, client: Option<&str>) {
-    let flags = [key.jvm.is_some(), key.instance.is_some(), client.is_some()];
+    let flags = [key.target_labels.is_some(), key.own_labels.is_some(), client.is_some()];
     out.push(flags.iter().rev().fold(0, |bits, flag| bits << 1 | u8::from(*flag)));
-    for part in [Some(key.counter), Some(key.node), key.jvm, key.instance, client].into_iter().flatten() {
+    for part in
+        [Some(key.counter), Some(key.node), key.target_labels, key.own_labels, client].into_iter().flatten()
+    {
         put_bytes(out, part.as_bytes());
     }
 }
@@ -260,7 +262,7 @@ mod tests {
     #[test]
     fn a_block_from_before_the_start_is_not_deleted_while_or_after_it_is_made_again() {
         let mut store = SeriesStore::new();
-        let key = KeyRef { counter: "load", node: "web01", jvm: None, instance: None };
+        let key = KeyRef { counter: "load", node: "web01", target_labels: None, own_labels: None };
         let series = store.intern(At { index: 1, now_ms: 0 }, key).expect("there is room");
         let [again, never] =
             [0, 9].map(|start| BlockId { resolution: Resolution::Raw, tier: 1, series, start });

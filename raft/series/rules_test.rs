@@ -13,7 +13,7 @@ fn at(index: u64) -> At {
 }
 
 fn name<'a>(counter: &'a str, node: &'a str) -> KeyRef<'a> {
-    KeyRef { counter, node, jvm: None, instance: None }
+    KeyRef { counter, node, target_labels: None, own_labels: None }
 }
 
 struct NoBlocks;
@@ -235,7 +235,9 @@ fn jvm_and_instance_narrow_a_query() {
     for (jvm, instance) in
         [(None, None), (Some("tomcat"), None), (Some("tomcat"), Some("pool")), (None, Some("pool"))]
     {
-        let id = store.intern(at(1), KeyRef { counter: "heap", node: "web1", jvm, instance }).unwrap();
+        let id = store
+            .intern(at(1), KeyRef { counter: "heap", node: "web1", target_labels: jvm, own_labels: instance })
+            .unwrap();
         store.push(at(2), id, NOW, 1.0).unwrap();
     }
     for (jvm, instance, rows) in [

@@ -176,7 +176,7 @@ impl SeriesStore {
             }
             self.rename_former(id);
         }
-        let is_up = self.settings.is_some() && key.target().and(key.instance) == Some(UP);
+        let is_up = self.settings.is_some() && key.target().and(key.own_labels) == Some(UP);
         self.check_quotas(key.counter, key.node, client, is_up)?;
         self.add_new(at, key, client)
     }

@@ -119,7 +119,7 @@ pub use incidents::incidents_kept_since;
 pub use messages::announcements::{AnnouncedAlert, Announcement, Resending};
 pub use messages::causes;
 pub use messages::check::{has_accepted, is_muted_by_name, why_not_notified};
-pub use messages::deliveries::DeliveryTrouble;
+pub use messages::deliveries::DeliveryIssue;
 pub use messages::observed::observe_receivers;
 pub use messages::schedules::KEY as SCHEDULE_KEY;
 pub use messages::undelivered::{has_stuck_message, messages_given_up, messages_waiting};

@@ -219,8 +219,8 @@ impl Workload<'_> {
             let key = |number: &usize| SeriesKey {
                 counter: self.counter(counter).into(),
                 node: self.node(*number).into(),
-                jvm: None,
-                instance: None,
+                target_labels: None,
+                own_labels: None,
             };
             let keys: Vec<SeriesKey> = nodes.iter().map(key).collect();
             let rows = (0..keys.len() as u32).map(|row| SampleRow { series: RowSeries::New(row), at, value });

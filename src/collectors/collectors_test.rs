@@ -296,7 +296,12 @@ async fn a_reading_that_was_lost_with_the_peer_before_is_made_at_once() {
     let world = World::start().await;
     world.add_host(&node, &host).await;
     world.add_counter_every(interval, "rare", "echo 2", Parse::Number).await;
-    let key = SeriesKey { counter: "rare".into(), node: node.as_str().into(), jvm: None, instance: None };
+    let key = SeriesKey {
+        counter: "rare".into(),
+        node: node.as_str().into(),
+        target_labels: None,
+        own_labels: None,
+    };
     let row = SampleRow { series: RowSeries::New(0), at: due - 3_600_000, value: 1.0 };
     // Series with labels are not read late, although their counter would come first in the round.
     let source = CounterSource::Linux(LinuxCounter { collect: Vec::new(), filter: MetricFilter::default() });
@@ -305,8 +310,8 @@ async fn a_reading_that_was_lost_with_the_peer_before_is_made_at_once() {
     world.put("linux", Spec::Counter(linux.into())).await;
     let labelled = SeriesKey {
         counter: "linux".into(),
-        jvm: Some("\0".into()),
-        instance: Some("up\0".into()),
+        target_labels: Some("\0".into()),
+        own_labels: Some("up\0".into()),
         ..key.clone()
     };
     let rows = vec![row, SampleRow { series: RowSeries::New(1), ..row }];
@@ -323,11 +328,11 @@ async fn a_reading_that_was_lost_with_the_peer_before_is_made_at_once() {
 #[ignore = "needs sshd"]
 async fn without_its_series_the_reading_decides_a_health_check() {
     use rscaler_command::Command;
-    use rscaler_model::{Actor, Cluster, Purpose, Sign, Spec};
+    use rscaler_model::{Actor, Cluster, DataStatus, Purpose, Spec};
     let host = Sshd::start(Setup::default());
     let world = World::start().await;
     world.add_host("web01", &host).await;
-    // This check never has a usable result, so the uncordoned host keeps waiting for a sign.
+    // This check never has a usable result, so the uncordoned host keeps waiting for a reading.
     world
         .put("web", Spec::Cluster(Cluster { unhealthy: Some("vector(1)".to_string()), ..Cluster::default() }))
         .await;
@@ -346,14 +351,19 @@ async fn without_its_series_the_reading_decides_a_health_check() {
         let at = rscaler_handle::wall_clock();
         let mut readings = rscaler_querier::policy::read(&world.handle, &name("web"), checks, at, querier);
         (
-            readings.sign(Purpose::Unhealthy, Some(&name("web01"))),
+            readings.data_status(Purpose::Unhealthy, Some(&name("web01"))),
             readings.unmatched.remove(&Purpose::Unhealthy),
         )
     };
     let errors = r#"requests{code="500"} > 0"#;
-    until("a failing reading", || matches!(read(errors), (Some(Sign::Stopped(_)), _)), || read(errors)).await;
-    std::fs::write(&file, "requests{code=\"200\"} 1\n").unwrap();
-    until("a good reading", || matches!(read(errors), (Some(Sign::Measured(_)), None)), || read(errors))
+    until("a failing reading", || matches!(read(errors), (Some(DataStatus::Stopped(_)), _)), || read(errors))
         .await;
+    std::fs::write(&file, "requests{code=\"200\"} 1\n").unwrap();
+    until(
+        "a good reading",
+        || matches!(read(errors), (Some(DataStatus::Measured(_)), None)),
+        || read(errors),
+    )
+    .await;
     assert_eq!(read("reqests > 0").1.as_deref(), Some("reqests"));
 }

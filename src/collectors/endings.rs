@@ -130,8 +130,8 @@ impl Completeness {
 
     pub(super) fn shows_end_of(&self, state: &State, id: SeriesId) -> bool {
         let store = state.series();
-        let instance = store.key(id).and_then(|key| key.instance.as_deref()).unwrap_or_default();
-        let jvm = store.key(id).and_then(|key| key.jvm.as_deref());
+        let instance = store.key(id).and_then(|key| key.own_labels.as_deref()).unwrap_or_default();
+        let jvm = store.key(id).and_then(|key| key.target_labels.as_deref());
         (self.is_whole || self.whole_jvms.iter().any(|whole_jvm| Some(whole_jvm.as_str()) == jvm))
             && !paths_to(instance).any(|path| self.nulls.contains(path))
             && store.latest(id).is_none_or(|(at, _)| at < self.quiet_since_ms)

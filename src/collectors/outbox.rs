@@ -456,7 +456,7 @@ pub(super) fn encode<'a>(
         let counter = &*row.counter;
         let jvm = row.target_labels.as_deref();
         let instance = row.own_labels.as_deref();
-        let key = KeyRef { counter, node: place, jvm, instance };
+        let key = KeyRef { counter, node: place, target_labels: jvm, own_labels: instance };
         let series = row.id.or_else(|| state.series().id(key)).map(RowSeries::Known).unwrap_or_else(|| {
             *new.entry(key).or_insert_with(|| {
                 keys.push(key.to_key());

@@ -67,7 +67,12 @@ impl Fixture {
     /// Stores samples, each with its age in seconds.
     async fn store(&self, counter: &str, instance: &str, samples: &[(i64, f64)]) {
         let instance = Some(instance.into());
-        let keys = vec![SeriesKey { counter: counter.into(), node: "web01".into(), jvm: None, instance }];
+        let keys = vec![SeriesKey {
+            counter: counter.into(),
+            node: "web01".into(),
+            target_labels: None,
+            own_labels: instance,
+        }];
         let row = |&(age, value)| SampleRow { series: RowSeries::New(0), at: self.ago(age), value };
         let batch = SampleBatch { source: SampleSource::Push, keys, rows: samples.iter().map(row).collect() };
         self.world.handle.submit(Actor::System, Command::Samples(batch)).await.unwrap();

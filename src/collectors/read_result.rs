@@ -25,7 +25,12 @@ pub(super) struct Measured {
 
 impl Measured {
     pub(super) fn key<'a>(&'a self, counter: &'a str, node: &'a str) -> KeyRef<'a> {
-        KeyRef { counter, node, jvm: self.target_labels.as_deref(), instance: self.own_labels.as_deref() }
+        KeyRef {
+            counter,
+            node,
+            target_labels: self.target_labels.as_deref(),
+            own_labels: self.own_labels.as_deref(),
+        }
     }
 }
 

@@ -2,8 +2,8 @@
 
 use rscaler_command::RuleHealth;
 use rscaler_model::{Alert, Counter, Signal};
+use rscaler_planners::issues::signals;
 use rscaler_planners::opinions::Answer;
-use rscaler_planners::troubles::signals;
 use rscaler_promql::Inputs;
 use rscaler_state::{ActiveAlert, State};
 

@@ -194,7 +194,7 @@ impl World {
     /// The samples of a counter on a node: (time, value).
     pub fn samples(&self, counter: &str, node: &str, instance: Option<&str>) -> Vec<(i64, f64)> {
         self.handle.read(|state| {
-            let key = KeyRef { counter, node, jvm: None, instance };
+            let key = KeyRef { counter, node, target_labels: None, own_labels: instance };
             state.series().id(key).map_or_else(Vec::new, |id| state.series().window(id, 0, i64::MAX))
         })
     }

@@ -11,8 +11,8 @@ use rscaler_handle::aside::aside;
 use rscaler_handle::shared_state::Committed;
 use rscaler_handle::{Handle, SubmitError};
 use rscaler_model::{Actor, Name};
-use rscaler_observe::troubles::frozen;
-use rscaler_planners::{clusters, troubles};
+use rscaler_observe::issues::frozen;
+use rscaler_planners::{clusters, issues};
 use rscaler_state::Notice;
 use rscaler_state::clusters::planned_clusters;
 use rscaler_state::plans::next_revision;
@@ -38,8 +38,8 @@ struct Planner {
     plan: fn(&Handle, u64) -> Vec<PlannedChange>,
 }
 
-const TROUBLES: Planner =
-    Planner { name: "troubles", pause: Duration::from_secs(5), wakes_on: None, plan: plan_troubles };
+const ISSUES: Planner =
+    Planner { name: "troubles", pause: Duration::from_secs(5), wakes_on: None, plan: plan_issues };
 const CLUSTERS: Planner = Planner {
     name: "clusters",
     pause: Duration::from_secs(1),
@@ -48,7 +48,7 @@ const CLUSTERS: Planner = Planner {
 };
 const DELIVERIES: Planner =
     Planner { name: "deliveries", pause: Duration::from_secs(1), wakes_on: None, plan: plan_deliveries };
-const PLANNERS: [Planner; 3] = [TROUBLES, CLUSTERS, DELIVERIES];
+const PLANNERS: [Planner; 3] = [ISSUES, CLUSTERS, DELIVERIES];
 
 fn concerns_clusters(notice: &Notice) -> bool {
     matches!(notice, Notice::Scaling(_) | Notice::Machine(_) | Notice::Object(..) | Notice::Everything)
@@ -67,11 +67,11 @@ fn plan_deliveries(handle: &Handle, _: u64) -> Vec<PlannedChange> {
     handle.read(rscaler_observe::deliveries::plan)
 }
 
-fn plan_troubles(handle: &Handle, round: u64) -> Vec<PlannedChange> {
-    let (baseline, found) = rscaler_observe::troubles::with_baseline(handle, || {
-        troubles::find(&rscaler_observe::troubles::observe(handle))
+fn plan_issues(handle: &Handle, round: u64) -> Vec<PlannedChange> {
+    let (baseline, found) = rscaler_observe::issues::with_baseline(handle, || {
+        issues::find(&rscaler_observe::issues::observe(handle))
     });
-    troubles::alerts::plan(&baseline, &found, round)
+    issues::alerts::plan(&baseline, &found, round)
 }
 
 /// Runs all planners until it is dropped, and returns only if one panics. A round may take many milliseconds, so don't run this on
@@ -201,13 +201,13 @@ mod tests {
         create_cluster(&handle, "fine").await;
         create_cluster(&handle, "old").await;
         let round = tokio::task::spawn_blocking(move || {
-            rscaler_observe::troubles::with_baseline(&handle, || {
+            rscaler_observe::issues::with_baseline(&handle, || {
                 tokio::runtime::Handle::current().block_on(create_cluster(&handle, "new"));
-                let mut found = troubles::find(&Default::default());
+                let mut found = issues::find(&Default::default());
                 for cluster in ["old", "new"] {
-                    let mut trouble = troubles::Trouble::new(troubles::Cause::AllUnhealthy);
-                    trouble.cluster = Some(name(cluster));
-                    found.troubles.push(trouble);
+                    let mut issue = issues::Issue::new(issues::Cause::AllUnhealthy);
+                    issue.cluster = Some(name(cluster));
+                    found.issues.push(issue);
                 }
                 found
             })
@@ -222,22 +222,22 @@ mod tests {
             let handle = InMemoryEngine::start().await;
             tick(&handle, 1).await;
             forecast_disk(&handle, 86_400).await;
-            let of_old_leader = commands(&handle, &TROUBLES, 1, 0);
+            let of_old_leader = commands(&handle, &ISSUES, 1, 0);
             if was_committed {
                 propose(&handle, of_old_leader.clone()).await;
             }
-            assert_eq!(commands(&handle, &TROUBLES, 2, 0), [], "a leader waits for its first tick");
+            assert_eq!(commands(&handle, &ISSUES, 2, 0), [], "a leader waits for its first tick");
             tick(&handle, 2).await;
-            let of_new_leader = commands(&handle, &TROUBLES, 2, 0);
+            let of_new_leader = commands(&handle, &ISSUES, 2, 0);
             assert_eq!(of_new_leader.is_empty(), was_committed);
             propose(&handle, of_new_leader).await;
             assert_eq!(alerts(&handle), 1);
 
             forecast_disk(&handle, u32::MAX).await;
-            propose(&handle, commands(&handle, &TROUBLES, 2, 0)).await;
+            propose(&handle, commands(&handle, &ISSUES, 2, 0)).await;
             propose(&handle, of_old_leader).await;
             assert_eq!(alerts(&handle), 0, "the late plan is refused");
-            assert_eq!(commands(&handle, &TROUBLES, 2, 0), [], "an idle control plane adds no entry");
+            assert_eq!(commands(&handle, &ISSUES, 2, 0), [], "an idle control plane adds no entry");
         }
     }
 
@@ -253,7 +253,7 @@ mod tests {
         }
         let handle = InMemoryEngine::start().await;
         tick(&handle, 1).await;
-        propose(&handle, commands(&handle, &Planner { plan: many, ..TROUBLES }, 1, 0)).await;
+        propose(&handle, commands(&handle, &Planner { plan: many, ..ISSUES }, 1, 0)).await;
         assert_eq!(alerts(&handle), 600);
     }
 }

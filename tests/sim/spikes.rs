@@ -67,8 +67,8 @@ impl Spikes {
             let key = SeriesKey {
                 counter: "load".into(),
                 node: node(nth as u64).as_str().into(),
-                jvm: None,
-                instance: None,
+                target_labels: None,
+                own_labels: None,
             };
             let batch = SampleBatch {
                 source: SampleSource::Push,
@@ -121,7 +121,7 @@ impl Spikes {
                 was_over = is_over;
             }
             let kept: BTreeMap<i64, f64> = {
-                let key = KeyRef { counter: "load", node: &node, jvm: None, instance: None };
+                let key = KeyRef { counter: "load", node: &node, target_labels: None, own_labels: None };
                 let id = state.series().id(key);
                 id.map_or_else(BTreeMap::new, |id| {
                     state.series().window(id, 0, i64::MAX).into_iter().collect()

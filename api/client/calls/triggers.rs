@@ -3,8 +3,8 @@
 use super::objects::object_path;
 use crate::{Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    Acknowledge, Alert, DeliveryTrouble, ExecuteTrigger, Incident, IncidentSummary, Kind, RunStarted,
-    TestAction, TestTrigger, TriggerState, TriggerTest, Trouble,
+    Acknowledge, Alert, DeliveryIssue, ExecuteTrigger, Incident, IncidentSummary, Issue, Kind, RunStarted,
+    TestAction, TestTrigger, TriggerState, TriggerTest,
 };
 
 impl Client {
@@ -57,13 +57,13 @@ impl Client {
     }
 
     /// Returns the current problems, the standing advice, and the checks that found no problem.
-    pub async fn troubles(&self) -> Result<Vec<Trouble>, Error> {
+    pub async fn issues(&self) -> Result<Vec<Issue>, Error> {
         self.read_list(Call::get("/api/v1/troubles").filter(&serde_json::json!({"all": "true"}))?, ITEMS_MAX)
             .await
     }
 
     /// Returns the actions whose messages can't be delivered.
-    pub async fn delivery_troubles(&self) -> Result<Vec<DeliveryTrouble>, Error> {
+    pub async fn delivery_issues(&self) -> Result<Vec<DeliveryIssue>, Error> {
         self.read_list(Call::get("/api/v1/delivery-troubles"), ITEMS_MAX).await
     }
 

@@ -34,7 +34,7 @@ type Analysis = Option<Arc<Usages>>;
 
 static PROGRAM: OnceLock<&'static str> = OnceLock::new();
 static CHILD_PERMITS: Semaphore = Semaphore::const_new(CHILDREN_MAX);
-/// Caches analyses by the hash of the script, because the tasks of a step share one script and the web page polls the list of troubles.
+/// Caches analyses by the hash of the script, because the tasks of a step share one script and the web page polls the list of issues.
 static CACHE: LazyLock<Cache<ScriptHash, Analysis, ByBytes>> =
     LazyLock::new(|| Cache::with_weighter(SCRIPTS_EXPECTED, CACHE_BYTES_MAX, ByBytes));
 

@@ -5,5 +5,5 @@
 
 pub mod clusters;
 pub mod deliveries;
+pub mod issues;
 pub mod opinions;
-pub mod troubles;

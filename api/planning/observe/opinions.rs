@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use rscaler_command::opinions::{Opinion, Route};
 use rscaler_model::{CounterSource, Kind, Name, PeerId};
+use rscaler_planners::issues::finders::readings::{MinorityError, Source};
 use rscaler_planners::opinions::{Status, View, cross_check_pause, route_of, status_of};
-use rscaler_planners::troubles::finders::readings::{MinorityError, Source};
 use rscaler_state::opinions::Vote;
 use rscaler_state::{State, causes, opinions};
 

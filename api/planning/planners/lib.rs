@@ -5,6 +5,6 @@
 
 pub mod clusters;
 pub mod deliveries;
+pub mod issues;
 pub mod opinions;
 pub mod target_groups;
-pub mod troubles;

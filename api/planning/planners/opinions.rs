@@ -16,7 +16,7 @@ use std::time::Duration;
 use rscaler_command::opinions::{Opinion, Route};
 use rscaler_model::{CheckStatus, Counter, CounterSource, FailureKind, Name, Node, Via};
 
-use crate::troubles::finders::readings::is_probe;
+use crate::issues::finders::readings::is_probe;
 
 /// If a counter's interval is longer than this, the reading peer does not wait for the next reading to notice that a host has returned.
 const SLOW_INTERVAL: Duration = Duration::from_secs(60);

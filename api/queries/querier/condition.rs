@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_model::{Name, Sign, Timestamp, rounded};
+use rscaler_model::{DataStatus, Name, Timestamp, rounded};
 use rscaler_promql::{ConditionResult, Options, Query, StorageError};
 use rscaler_state::State;
 
@@ -48,22 +48,22 @@ pub(crate) fn check(
     since: Option<Timestamp>,
     at: Timestamp,
 ) -> Finding {
-    let (sign, verdict) = match evaluate(handle, expression, node, since, at) {
+    let (status, verdict) = match evaluate(handle, expression, node, since, at) {
         Ok(evaluated) => evaluated,
         Err(error) => return Finding::Unknown(error.to_string()),
     };
-    match (sign, verdict) {
-        (Sign::Stopped(after), _) if since.is_some_and(|since| since <= after) => {
+    match (status, verdict) {
+        (DataStatus::Stopped(after), _) if since.is_some_and(|since| since <= after) => {
             Finding::Fails("its counter keeps failing".to_string())
         }
         (_, ConditionResult::NoData(Some(metric))) => Finding::Unknown(format!(
             "there is no data: the selector of `{metric}` finds no current series of the host"
         )),
-        (Sign::Stopped(_) | Sign::Silent, _) => {
+        (DataStatus::Stopped(_) | DataStatus::Silent, _) => {
             Finding::Unknown("its series have no current samples".to_string())
         }
-        (Sign::Measured(read), _) if since.is_some_and(|since| read <= since) => Finding::TooEarly,
-        (Sign::Measured(read), ConditionResult::Holds) => Finding::Holds(read),
+        (DataStatus::Measured(read), _) if since.is_some_and(|since| read <= since) => Finding::TooEarly,
+        (DataStatus::Measured(read), ConditionResult::Holds) => Finding::Holds(read),
         (_, ConditionResult::TooEarly) => Finding::TooEarly,
         (_, ConditionResult::Fails(labels, value)) => Finding::Fails(describe_failure(&labels, value)),
         (_, ConditionResult::NoData(None)) => {
@@ -78,7 +78,7 @@ fn evaluate(
     node: &Name,
     since: Option<Timestamp>,
     at: Timestamp,
-) -> Result<(Sign, ConditionResult), ConditionError> {
+) -> Result<(DataStatus, ConditionResult), ConditionError> {
     let cluster =
         handle.read(|state| Some(state.node(node)?.cluster.clone())).ok_or(ConditionError::HostRemoved)?;
     let querier = querier_of(handle, node);
@@ -91,10 +91,10 @@ fn evaluate(
         nodes: &BTreeSet::from([node.clone()]),
         rule: if since.is_some() { FreshnessRule::Strict } else { FreshnessRule::AllSeries },
     };
-    let sign = querier.freshness(&query.inputs(), &freshness_query)?.of_nodes.remove(node);
+    let status = querier.freshness(&query.inputs(), &freshness_query)?.of_nodes.remove(node);
     let options = Options { ranges_after_ms: since.map(|since| (since + LOG_LAG).0), ..querier.options() };
     let verdict = query.judge(&querier, at.0, &options)?;
-    Ok((sign.unwrap_or(Sign::Measured(at)), verdict))
+    Ok((status.unwrap_or(DataStatus::Measured(at)), verdict))
 }
 
 /// Finds a metric that the condition needs, and of which the node has had no sample for an hour. This call blocks.

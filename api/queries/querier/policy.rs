@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rscaler_command::PolicyReadings;
 use rscaler_handle::Handle;
 use rscaler_labels::Labels;
-use rscaler_model::{Name, Purpose, Sign, Timestamp};
+use rscaler_model::{DataStatus, Name, Purpose, Timestamp};
 use rscaler_promql::{Query, StorageError, Value};
 use rscaler_state::State;
 
@@ -42,12 +42,12 @@ pub fn read<'a>(
 ) -> PolicyReadings {
     let mut results = BTreeMap::new();
     let mut unmatched = BTreeMap::new();
-    let mut signs = BTreeMap::new();
+    let mut data_statuses = BTreeMap::new();
     for (purpose, expression) in expressions {
         let querier = querier().within(cluster);
         let measured = measure_with_freshness(handle, &querier, cluster, (purpose, expression), at);
         let measured = measured.map(|(values, found)| {
-            signs.extend((!found.is_empty()).then_some((purpose, found)));
+            data_statuses.extend((!found.is_empty()).then_some((purpose, found)));
             values
         });
         // Don't report `ALERTS` as unmatched, because it has series only while something fires.
@@ -64,7 +64,7 @@ pub fn read<'a>(
         unmatched.extend(metric.map(|metric| (purpose, truncated(&metric))));
         results.insert(purpose, measured.map_err(|error| truncated(&error.to_string())));
     }
-    PolicyReadings { cluster: cluster.clone(), version: (0, 0), at, results, unmatched, signs }
+    PolicyReadings { cluster: cluster.clone(), version: (0, 0), at, results, unmatched, data_statuses }
 }
 
 fn truncated(text: &str) -> String {
@@ -79,7 +79,7 @@ fn measure_with_freshness(
     cluster: &Name,
     (purpose, expression): (Purpose, &str),
     at: Timestamp,
-) -> Result<(ByNode<Vec<f64>>, ByNode<Sign>), MeasureError> {
+) -> Result<(ByNode<Vec<f64>>, ByNode<DataStatus>), MeasureError> {
     let (has_rotation, nodes) = handle.read(|state| {
         let nodes = state.nodes_of(cluster).filter(|node| is_relevant(state, node, purpose));
         (state.has_rotation(), nodes.cloned().collect::<BTreeSet<_>>())
@@ -100,16 +100,16 @@ fn measure_with_freshness(
     let values = measure(handle, querier, cluster, (purpose, expression), at)?;
     if is_rule {
         let silent =
-            before.of_nodes.into_iter().filter(|(_, sign)| sign.measured().is_none()).take(SILENT_MAX);
-        let sampled = before.sampled.map(|at| (None, Sign::Measured(at)));
-        return Ok((values, silent.map(|(node, sign)| (Some(node), sign)).chain(sampled).collect()));
+            before.of_nodes.into_iter().filter(|(_, status)| status.measured().is_none()).take(SILENT_MAX);
+        let sampled = before.sampled.map(|at| (None, DataStatus::Measured(at)));
+        return Ok((values, silent.map(|(node, status)| (Some(node), status)).chain(sampled).collect()));
     }
     // Check the readings again and keep the weaker result, because a reading may have arrived or failed during the evaluation.
     let after = querier.freshness(&inputs, &freshness_query)?.of_nodes;
     let both = before
         .of_nodes
         .into_iter()
-        .filter_map(|(node, sign)| Some((Some(node.clone()), sign.weaker(*after.get(&node)?))));
+        .filter_map(|(node, status)| Some((Some(node.clone()), status.weaker(*after.get(&node)?))));
     Ok((values, both.collect()))
 }
 

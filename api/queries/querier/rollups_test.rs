@@ -47,7 +47,10 @@ impl Store {
         let (jvm, instance) =
             if metric.starts_with("old") { (None, None) } else { (Some(&*target), Some(&*set)) };
         let at = At { index: 1, now_ms: END };
-        let id = self.store.intern(at, KeyRef { counter: metric, node: "web01", jvm, instance }).unwrap();
+        let id = self
+            .store
+            .intern(at, KeyRef { counter: metric, node: "web01", target_labels: jvm, own_labels: instance })
+            .unwrap();
         for number in 0..(END - START) / INTERVAL {
             let time = START + 7_000 + number * INTERVAL + number * 7_919 % 40;
             value(number).into_iter().for_each(|value| self.store.push(at, id, time, value).unwrap());

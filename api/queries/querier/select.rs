@@ -244,7 +244,7 @@ impl<'a> Selection<'a> {
     }
 
     fn is_match(&mut self, Candidate { key, place, .. }: &Candidate, found: &Found<'_>) -> bool {
-        let set = match &key.instance {
+        let set = match &key.own_labels {
             Some(set) if key.is_labelled() => set,
             _ => return found.matches(&self.of_targets) && found.matches(&self.of_sets),
         };

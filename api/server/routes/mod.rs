@@ -30,7 +30,7 @@
 //! | `plane/marks` | `GET /api/v1/marks` |
 //! | `plane/peers` | `GET /api/v1/peers`, `/peers/{id}/diagnosis`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /steadiness` |
 //! | `plane/settings` | `GET PATCH /api/v1/settings` |
-//! | `plane/troubles` | `GET /api/v1/troubles` |
+//! | `plane/issues` | `GET /api/v1/troubles` |
 //! | `plane/usage` | `GET /api/v1/usage`, `/counts` |
 //! | `plane/watch` | `GET /api/v1/watch` |
 //! | `prometheus` | `GET POST /prometheus/api/v1/query`, `/query_range`, `/series`, `/labels`, `/label/{label}/values`, `/metadata` and others |
@@ -151,7 +151,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         plane::peers::endpoints(),
         plane::backups::endpoints(),
         plane::settings::endpoints(),
-        plane::troubles::endpoints(),
+        plane::issues::endpoints(),
         plane::usage::endpoints(),
         plane::watch::endpoints(),
         logins::login::endpoints(),

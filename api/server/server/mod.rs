@@ -95,10 +95,10 @@ impl Server {
             let rights = ctx.streams().run(ctx.handle(), ring.subscribe_to_credentials(), ctx.closing());
             let failures = ctx.login_failures().run(ctx.handle(), ctx.closing());
             let refusals = ctx.refusals().run(ctx.handle(), ctx.closing());
-            let troubles = crate::routes::plane::troubles::report::run(&ctx);
+            let issues = crate::routes::plane::issues::report::run(&ctx);
             let packs = crate::routes::packs::upgrade::run(&ctx);
             let serving = serve(listener, tls.map(TlsAcceptor::from), &proxies, &ctx, &shutdown);
-            tokio::join!(changes, rights, failures, refusals, troubles, packs, serving);
+            tokio::join!(changes, rights, failures, refusals, issues, packs, serving);
         })
     }
 }

@@ -5,7 +5,8 @@ use crate::Time;
 
 /// A receiver whose notifications are not delivered.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
-pub struct DeliveryTrouble {
+#[schema(as = DeliveryTrouble)]
+pub struct DeliveryIssue {
     /// The name of the action.
     pub action: String,
     /// When the first attempt failed.

@@ -126,8 +126,8 @@ impl From<&rscaler_model::Evidence> for Evidence {
                 .filter(|place| rscaler_model::cluster_of_place(place).is_none())
                 .unwrap_or_default()
                 .to_string(),
-            jvm: evidence.series.jvm.as_deref().map(str::to_string),
-            instance: evidence.series.instance.as_deref().map(str::to_string),
+            jvm: evidence.series.target_labels.as_deref().map(str::to_string),
+            instance: evidence.series.own_labels.as_deref().map(str::to_string),
             at: evidence.at.into(),
             value: evidence.value,
         }

@@ -125,8 +125,8 @@ impl Watch {
                 .take_while(move |subject| matches!(subject, Subject::Place { node: of, .. } if of == node));
             own.filter(move |subject| {
                 let Subject::Place { jvm, instance, .. } = subject else { return false };
-                is_compatible(jvm.as_deref(), member.key.jvm.as_deref())
-                    && is_compatible(instance.as_deref(), member.key.instance.as_deref())
+                is_compatible(jvm.as_deref(), member.key.target_labels.as_deref())
+                    && is_compatible(instance.as_deref(), member.key.own_labels.as_deref())
             })
         })
     }

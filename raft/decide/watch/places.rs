@@ -61,7 +61,7 @@ impl Watch {
                 // A condition that names its instance counts for the whole node.
                 let instance = match conditions[position].instance {
                     Some(_) => None,
-                    None => member.key.instance.clone(),
+                    None => member.key.own_labels.clone(),
                 };
                 // Skip cluster-wide series that have an instance. Otherwise each such instance would be a place on every host.
                 if member.node.is_none() && instance.is_some() {
@@ -69,7 +69,9 @@ impl Watch {
                 }
                 // If two series share a spot, keep the one with the newer sample: a query may have moved from the hosts to the
                 // cluster, or back.
-                let spot = spots[position].entry((member.key.jvm.clone(), instance)).or_insert((id, sample));
+                let spot = spots[position]
+                    .entry((member.key.target_labels.clone(), instance))
+                    .or_insert((id, sample));
                 if sample.at > spot.1.at {
                     *spot = (id, sample);
                 }

@@ -107,5 +107,5 @@ impl Plan {
 
 fn reads(condition: &Condition, key: &SeriesKey) -> bool {
     condition.counter.as_str() == &*key.counter
-        && condition.instance.as_ref().is_none_or(|instance| key.instance.as_deref() == Some(instance))
+        && condition.instance.as_ref().is_none_or(|instance| key.own_labels.as_deref() == Some(instance))
 }

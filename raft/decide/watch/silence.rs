@@ -244,8 +244,8 @@ impl Watch {
         SeriesKey {
             counter: Arc::clone(condition.counter.as_arc()),
             node: node.map_or_else(|| Arc::from(""), |node| Arc::clone(node.as_arc())),
-            jvm: None,
-            instance: condition.instance.as_deref().map(Arc::from),
+            target_labels: None,
+            own_labels: condition.instance.as_deref().map(Arc::from),
         }
     }
 }

@@ -53,8 +53,8 @@ fn key(counter: &str, node: &str, instance: &str) -> SeriesKey {
     SeriesKey {
         counter: counter.into(),
         node: node.into(),
-        jvm: None,
-        instance: (!instance.is_empty()).then(|| instance.into()),
+        target_labels: None,
+        own_labels: (!instance.is_empty()).then(|| instance.into()),
     }
 }
 

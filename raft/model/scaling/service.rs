@@ -114,7 +114,7 @@ impl Cordon {
 /// results proves nothing by itself.
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Sign {
+pub enum DataStatus {
     /// The results reflect a reading of this time.
     Measured(Timestamp),
     /// The node answers, but the source of its series has not answered for several readings. All these readings were after this time.
@@ -123,21 +123,22 @@ pub enum Sign {
     Silent,
 }
 
-impl Sign {
+impl DataStatus {
     /// Combines the freshness of two sources, and returns the weaker one.
     #[must_use]
-    pub fn weaker(self, other: Sign) -> Sign {
+    pub fn weaker(self, other: DataStatus) -> DataStatus {
         match (self, other) {
-            (Sign::Silent, _) | (_, Sign::Silent) => Sign::Silent,
-            (Sign::Measured(one), Sign::Measured(other)) => Sign::Measured(one.min(other)),
-            (Sign::Measured(one) | Sign::Stopped(one), Sign::Measured(other) | Sign::Stopped(other)) => {
-                Sign::Stopped(one.min(other))
-            }
+            (DataStatus::Silent, _) | (_, DataStatus::Silent) => DataStatus::Silent,
+            (DataStatus::Measured(one), DataStatus::Measured(other)) => DataStatus::Measured(one.min(other)),
+            (
+                DataStatus::Measured(one) | DataStatus::Stopped(one),
+                DataStatus::Measured(other) | DataStatus::Stopped(other),
+            ) => DataStatus::Stopped(one.min(other)),
         }
     }
 
     /// The time of the reading, if there is one.
     pub fn measured(self) -> Option<Timestamp> {
-        if let Sign::Measured(at) = self { Some(at) } else { None }
+        if let DataStatus::Measured(at) = self { Some(at) } else { None }
     }
 }

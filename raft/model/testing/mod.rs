@@ -25,8 +25,8 @@ pub fn series_key() -> SeriesKey {
     SeriesKey {
         counter: "load1".into(),
         node: "web01".into(),
-        jvm: Some("app".into()),
-        instance: Some("0".into()),
+        target_labels: Some("app".into()),
+        own_labels: Some("0".into()),
     }
 }
 

@@ -23,9 +23,9 @@ impl Target {
         if !key.is_labelled() || key.is_set_aside() {
             return None;
         }
-        let text = key.jvm.clone()?;
+        let text = key.target_labels.clone()?;
         let target = Target { place: Arc::clone(&key.node), counter: Arc::clone(&key.counter), text };
-        Some((target, key.instance.as_ref()?))
+        Some((target, key.own_labels.as_ref()?))
     }
 }
 
@@ -45,7 +45,7 @@ impl LabelIndex {
         let target = self.targets.entry(target);
         let shared = Arc::clone(set.key());
         *set.or_default() += 1;
-        (key.jvm, key.instance) = (Some(Arc::clone(&target.key().text)), Some(shared));
+        (key.target_labels, key.own_labels) = (Some(Arc::clone(&target.key().text)), Some(shared));
         *target.or_default() += 1;
     }
 

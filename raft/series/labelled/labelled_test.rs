@@ -30,8 +30,8 @@ fn key(node: &str, metric: &str, cpu: &str) -> SeriesKey {
     SeriesKey {
         counter: "linux".into(),
         node: node.into(),
-        jvm: Some(target.into()),
-        instance: Some(set.into()),
+        target_labels: Some(target.into()),
+        own_labels: Some(set.into()),
     }
 }
 
@@ -267,7 +267,7 @@ fn a_key_that_could_pass_for_another_is_not_well_formed() {
     let with_set = |metric, name| {
         let mut set = String::new();
         write_set(metric, &mut [(name, "db")], &mut set);
-        is_well_formed(&SeriesKey { instance: Some(set.into()), ..key("web01", "up", "0") })
+        is_well_formed(&SeriesKey { own_labels: Some(set.into()), ..key("web01", "up", "0") })
     };
     assert_eq!(
         [with_set("up", "cluster"), with_set("up", NAME), with_set("", "a"), with_set("u\0p", "a")],
@@ -275,6 +275,6 @@ fn a_key_that_could_pass_for_another_is_not_well_formed() {
     );
     let mut target = String::new();
     write_target(&mut [("cluster", "db")], &mut target);
-    let claims = |node| SeriesKey { jvm: Some(target.as_str().into()), ..key(node, "up", "0") };
+    let claims = |node| SeriesKey { target_labels: Some(target.as_str().into()), ..key(node, "up", "0") };
     assert_eq!([is_well_formed(&claims("web01")), is_well_formed(&claims(""))], [false, true]);
 }

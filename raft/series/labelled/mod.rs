@@ -35,8 +35,8 @@ pub(super) const MARK: char = '\0';
 pub const UP: &str = "up\0";
 
 /// Whether the `jvm` field of a key holds a target instead of the name of a JVM.
-pub fn is_target(jvm: &str) -> bool {
-    jvm.starts_with(MARK)
+pub fn is_target(text: &str) -> bool {
+    text.starts_with(MARK)
 }
 
 /// Appends the text of a target with these labels, which must be among [`TARGET_LABELS`].
@@ -72,7 +72,9 @@ pub fn read_set(text: &str) -> (&str, LabelsRef<'_>) {
 
 /// Whether a series may be created with this key.
 pub fn is_well_formed(key: &SeriesKey) -> bool {
-    let (Some(target), Some(set)) = (key.jvm.as_deref(), key.instance.as_deref()) else { return false };
+    let (Some(target), Some(set)) = (key.target_labels.as_deref(), key.own_labels.as_deref()) else {
+        return false;
+    };
     let (metric, others) = read_set(set);
     is_target(target)
         && target.len() <= TARGET_BYTES_MAX
@@ -110,7 +112,7 @@ impl SeriesStore {
     /// Returns a helper that looks up series like [`SeriesStore::id`]. It is much quicker for many keys that differ from `key` only in
     /// their label sets.
     pub fn target_series(&self, key: KeyRef<'_>) -> TargetSeries<'_> {
-        let sets = self.dictionary.sets(KeyRef { instance: None, ..key });
+        let sets = self.dictionary.sets(KeyRef { own_labels: None, ..key });
         TargetSeries { sets, first_present: self.first_present(key.node) }
     }
 

@@ -140,7 +140,12 @@ mod tests {
     fn key(id: u32) -> SeriesKey {
         let node = format!("web{}", id / 100);
         let instance = (id % 3).to_string();
-        SeriesKey { counter: "load".into(), node: node.into(), jvm: None, instance: Some(instance.into()) }
+        SeriesKey {
+            counter: "load".into(),
+            node: node.into(),
+            target_labels: None,
+            own_labels: Some(instance.into()),
+        }
     }
 
     #[test]

@@ -46,7 +46,7 @@ pub struct Selector {
 
 impl Selector {
     pub(super) fn matches(&self, key: &SeriesKey) -> bool {
-        self.jvm.as_deref().is_none_or(|jvm| key.jvm.as_deref() == Some(jvm))
+        self.jvm.as_deref().is_none_or(|jvm| key.target_labels.as_deref() == Some(jvm))
             && self
                 .instance
                 .as_deref()

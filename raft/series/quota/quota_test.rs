@@ -14,7 +14,7 @@ fn store() -> SeriesStore {
 fn fill(store: &mut SeriesStore, counter: &str, node: &str, client: Option<&str>) -> (usize, QuotaExceeded) {
     for count in 0.. {
         let instance = format!("{counter}-{node}-{client:?}-{count}");
-        let key = KeyRef { counter, node, jvm: None, instance: Some(&instance) };
+        let key = KeyRef { counter, node, target_labels: None, own_labels: Some(&instance) };
         if let Err(full) = store.make(At { index: 1, now_ms: NOW }, key, client) {
             return (count, full);
         }
@@ -81,12 +81,12 @@ fn clients_leave_half_of_a_node_to_what_is_collected() {
 #[test]
 fn series_that_a_wrong_clock_has_set_aside_leave_their_room_to_their_successors() {
     let mut store = store();
-    let key = KeyRef { counter: "a", node: "n1", jvm: None, instance: None };
+    let key = KeyRef { counter: "a", node: "n1", target_labels: None, own_labels: None };
     let ahead = At { index: 1, now_ms: NOW + 100 * SILENT_MS };
     let client = |instance| (instance < 6).then_some("token/ci");
     for instance in 0..14 {
         let text = instance.to_string();
-        let key = KeyRef { instance: Some(&text), ..key };
+        let key = KeyRef { own_labels: Some(&text), ..key };
         let id = store.make(ahead, key, client(instance)).unwrap();
         store.push(ahead, id, ahead.now_ms, 1.0).unwrap();
     }
@@ -108,7 +108,7 @@ fn series_that_a_wrong_clock_has_set_aside_leave_their_room_to_their_successors(
 fn a_series_that_was_silent_for_a_day_makes_room_and_only_where_room_is_needed() {
     let mut store = store();
     fill(&mut store, "full", "n1", None);
-    let key = |counter| KeyRef { counter, node: "n2", jvm: None, instance: None };
+    let key = |counter| KeyRef { counter, node: "n2", target_labels: None, own_labels: None };
     let elsewhere = store.make(At { index: 1, now_ms: NOW }, key("other"), None).unwrap();
     let alive = store.of_node("n1")[0];
     let later = At { index: 2, now_ms: NOW + SILENT_MS + 1 };
@@ -157,14 +157,18 @@ fn a_full_index_refuses_clients_first_and_deletes_nothing() {
     let later = At { index: 2, now_ms: NOW + SILENT_MS + 1 };
     assert_eq!(store.expire(later, &retention, SeriesId(0)).series, []);
     store.follow(Rules::Large(Retention::default()));
-    assert!(store.make(later, KeyRef { counter: "b", node: "", jvm: None, instance: None }, None).is_ok());
+    assert!(
+        store
+            .make(later, KeyRef { counter: "b", node: "", target_labels: None, own_labels: None }, None)
+            .is_ok()
+    );
 }
 
 #[test]
 fn the_reservation_follows_the_interval_and_is_the_same_after_a_start() {
     let mut store = lending();
     let at = At { index: 1, now_ms: NOW };
-    let key = |node| KeyRef { counter: "a", node, jvm: None, instance: None };
+    let key = |node| KeyRef { counter: "a", node, target_labels: None, own_labels: None };
     let ids = ["fast", "left", "removed"].map(|node| store.intern(at, key(node)).unwrap());
     let each = store.index_reserved_bytes() / 3;
     for (second, id) in (-800..0).flat_map(|second| ids.map(|id| (second, id))) {
@@ -181,7 +185,9 @@ fn the_reservation_follows_the_interval_and_is_the_same_after_a_start() {
 fn a_series_that_was_set_aside_leaves_its_reservation_to_its_successor() {
     let mut store = lending();
     let ahead = At { index: 1, now_ms: NOW + 100 * SILENT_MS };
-    let id = store.intern(ahead, KeyRef { counter: "a", node: "n1", jvm: None, instance: None }).unwrap();
+    let id = store
+        .intern(ahead, KeyRef { counter: "a", node: "n1", target_labels: None, own_labels: None })
+        .unwrap();
     store.push(ahead, id, ahead.now_ms, 1.0).unwrap();
     let before = store.index_reserved_bytes();
     assert_eq!(store.set_future_aside(At { index: 2, now_ms: NOW }, id).0.len(), 1);

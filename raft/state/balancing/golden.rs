@@ -53,12 +53,13 @@ pub(crate) fn rows() -> Vec<Entry> {
     };
     let pins = Pins { files: [(name("app"), file())].into(), ..Pins::default() };
     let keys = RecordedKeys { path: HostPath(vec![("a".to_string(), 22)]), keys: vec!["key".to_string()] };
-    let signs = [
-        (None, Sign::Measured(at)),
-        (Some(name("web01")), Sign::Stopped(at)),
-        (Some(name("web02")), Sign::Silent),
+    let data_statuses = [
+        (None, DataStatus::Measured(at)),
+        (Some(name("web01")), DataStatus::Stopped(at)),
+        (Some(name("web02")), DataStatus::Silent),
     ];
-    let readings = PolicyReadings { signs: [(Purpose::Busy, signs.into())].into(), ..policy_readings() };
+    let readings =
+        PolicyReadings { data_statuses: [(Purpose::Busy, data_statuses.into())].into(), ..policy_readings() };
     let turn = Some(BatchMembership { run: RunId(7), is_drained: true, must_return: true });
     let stranding = Some(Stranding { run: RunId(6), job: name("release") });
     let mut rollout = crate::golden::run();

@@ -87,7 +87,7 @@ fn an_unhealthy_host_returns_only_on_a_healthy_reading() {
     assert_eq!(listed(&mut driver), ["a", "b"]);
     read(&mut driver, Purpose::Unhealthy, &[("b", 0.0)]);
     assert_eq!(listed(&mut driver), ["a"]);
-    read_with(&mut driver, Purpose::Unhealthy, &[], |_, _| Sign::Silent);
+    read_with(&mut driver, Purpose::Unhealthy, &[], |_, _| DataStatus::Silent);
     assert_eq!(listed(&mut driver), ["a"]);
     assert_eq!(driver.state.absences(&name("b")), [Absence::Unhealthy]);
     read(&mut driver, Purpose::Unhealthy, &[]);
@@ -111,7 +111,7 @@ fn a_cordon_ends_in_time_and_its_host_needs_a_reading_from_after_that() {
     cordon(&mut driver, "b", Some(60));
     assert_eq!(listed(&mut driver), ["a"]);
     driver.pass(60_000);
-    read_with(&mut driver, Purpose::Unhealthy, &[], |_, _| Sign::Measured(before));
+    read_with(&mut driver, Purpose::Unhealthy, &[], |_, _| DataStatus::Measured(before));
     assert_eq!(driver.state.absences(&name("b")), [Absence::Unproven]);
     read(&mut driver, Purpose::Unhealthy, &[]);
     assert_eq!(listed(&mut driver), ["a", "b"]);
@@ -187,7 +187,7 @@ fn a_host_that_does_not_answer_leaves_service_unless_none_does() {
         let mut driver = hosts(&["a", "b"]);
         ["a", "b"].into_iter().for_each(|node| log_in(&mut driver, node, "login", !silent.contains(&node)));
         read_with(&mut driver, Purpose::Unhealthy, &[], |node, now| {
-            if silent.contains(&node) { Sign::Silent } else { Sign::Measured(now) }
+            if silent.contains(&node) { DataStatus::Silent } else { DataStatus::Measured(now) }
         });
         assert_eq!(driver.state.absences(&name("b")), expected);
     }
@@ -305,11 +305,11 @@ fn a_leaving_machine_is_deleted_only_on_a_reading_from_after_its_steps() {
         let before = driver.state.clock().wall;
         set_desired(&mut driver, 0);
         work(&mut driver, "nothing");
-        for sign in [Sign::Silent, Sign::Measured(before), Sign::Stopped(before)] {
-            read_with(&mut driver, Purpose::Busy, &[], |_, _| sign);
-            assert_eq!(only(&work(&mut driver, "nothing"), "delete"), [""; 0], "{sign:?}");
+        for status in [DataStatus::Silent, DataStatus::Measured(before), DataStatus::Stopped(before)] {
+            read_with(&mut driver, Purpose::Busy, &[], |_, _| status);
+            assert_eq!(only(&work(&mut driver, "nothing"), "delete"), [""; 0], "{status:?}");
         }
-        read_with(&mut driver, Purpose::Busy, &[], |_, now| Sign::Stopped(now));
+        read_with(&mut driver, Purpose::Busy, &[], |_, now| DataStatus::Stopped(now));
         let is_deleted = !only(&work(&mut driver, "nothing"), "delete").is_empty();
         assert_eq!(is_deleted, target.is_none(), "only a step on the host can have stopped its application");
     }
@@ -332,7 +332,7 @@ fn an_application_that_finishes_its_work_after_the_stop_leads_to_deletion_once_i
     read(&mut driver, Purpose::Busy, &[("web-1", 1.0)]);
     for (seconds, is_deleted) in [(60, false), (600, true)] {
         driver.pass(seconds * 1000);
-        read_with(&mut driver, Purpose::Busy, &[], |_, now| Sign::Stopped(now));
+        read_with(&mut driver, Purpose::Busy, &[], |_, now| DataStatus::Stopped(now));
         assert_eq!(!only(&work(&mut driver, "nothing"), "delete").is_empty(), is_deleted);
     }
 }

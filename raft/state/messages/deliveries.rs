@@ -30,7 +30,7 @@ pub(crate) struct Refusal {
 
 /// Why the messages of an action don't get through.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct DeliveryTrouble {
+pub struct DeliveryIssue {
     /// When the first failure happened.
     pub since: Timestamp,
     /// What went wrong the last time.
@@ -168,28 +168,28 @@ impl State {
 
     /// Returns the actions whose last message was not accepted, that have failed messages to retry, or whose messages no peer can send. It
     /// reads all unfinished tasks, so `apply` must not call it.
-    pub fn delivery_troubles(&self) -> BTreeMap<Name, DeliveryTrouble> {
-        let mut troubles = BTreeMap::new();
+    pub fn delivery_issues(&self) -> BTreeMap<Name, DeliveryIssue> {
+        let mut issues = BTreeMap::new();
         for (receiver, refusal) in self.messages.refusals.iter() {
             let Refusal { since, reason, run } = Refusal::clone(refusal);
-            troubles.insert(receiver.clone(), DeliveryTrouble { since, reason, run, waiting: 0 });
+            issues.insert(receiver.clone(), DeliveryIssue { since, reason, run, waiting: 0 });
         }
         for task in self.open_tasks() {
             let mut failures = task.history.iter().filter(|one| is_failure(one.state));
             let Some(first) = failures.next() else { continue };
             let Some((receiver, false)) = self.receiver_of(task) else { continue };
-            let trouble = troubles.entry(receiver.clone()).or_insert_with(|| DeliveryTrouble {
+            let issue = issues.entry(receiver.clone()).or_insert_with(|| DeliveryIssue {
                 since: first.finished,
                 reason: failures.next_back().unwrap_or(first).reason.clone().unwrap_or_default(),
                 run: Some(task.run),
                 waiting: 0,
             });
-            trouble.since = trouble.since.min(first.finished);
-            trouble.waiting += 1;
+            issue.since = issue.since.min(first.finished);
+            issue.waiting += 1;
         }
         for (thread, unsent) in self.messages.unsent.iter() {
-            if let Some(trouble) = troubles.get_mut(&thread.receiver) {
-                trouble.waiting += u32::from(!unsent.is_requested && unsent.refused.is_none());
+            if let Some(issue) = issues.get_mut(&thread.receiver) {
+                issue.waiting += u32::from(!unsent.is_requested && unsent.refused.is_none());
             }
         }
         // Also look for messages that no peer can send. They have no attempt, so no failure is recorded for them.
@@ -203,20 +203,15 @@ impl State {
             let Some(Err(reason)) = self.action_of(id).map(|action| self.sender_of(receiver, &action)) else {
                 continue;
             };
-            let first = DeliveryTrouble { since: run.created, reason: String::new(), run: None, waiting: 0 };
-            let trouble = troubles.entry(receiver.clone()).or_insert(first);
-            trouble.reason = reason.to_string();
-            trouble.run = Some(run.id);
-            trouble.waiting += u32::from(!task.history.iter().any(|one| is_failure(one.state)));
+            let first = DeliveryIssue { since: run.created, reason: String::new(), run: None, waiting: 0 };
+            let issue = issues.entry(receiver.clone()).or_insert(first);
+            issue.reason = reason.to_string();
+            issue.run = Some(run.id);
+            issue.waiting += u32::from(!task.history.iter().any(|one| is_failure(one.state)));
         }
         for (receiver, since, reason) in self.announcements_without_sender() {
-            troubles.entry(receiver.clone()).or_insert(DeliveryTrouble {
-                since,
-                reason,
-                run: None,
-                waiting: 0,
-            });
+            issues.entry(receiver.clone()).or_insert(DeliveryIssue { since, reason, run: None, waiting: 0 });
         }
-        troubles
+        issues
     }
 }

@@ -56,8 +56,8 @@ fn pause_of(driver: &Driver, task: u64) -> u128 {
 }
 
 /// How many messages wait for `tell`, if it has trouble.
-fn trouble(driver: &Driver) -> Option<u32> {
-    driver.state.delivery_troubles().get(&name("tell")).map(|trouble| trouble.waiting)
+fn issue(driver: &Driver) -> Option<u32> {
+    driver.state.delivery_issues().get(&name("tell")).map(|issue| issue.waiting)
 }
 
 /// The title and the team of what a peer sends again.
@@ -82,14 +82,14 @@ fn ninety_triggers_lose_nothing_at_twenty_messages_a_minute() {
             } else {
                 driver.carry_out(task, EndingResult::Postponed { seconds: 60 - second % 60 });
                 allowed_from.insert(task, second + 60 - second % 60);
-                assert!(trouble(&driver).is_some());
+                assert!(issue(&driver).is_some());
             }
         }
         driver.pass(1000);
     }
     assert_eq!(driver.task_states(), [TaskState::Succeeded; 90], "{taken:?}");
     assert!((1..=90).all(|task| driver.task(task).tries == 0));
-    assert_eq!(trouble(&driver), None);
+    assert_eq!(issue(&driver), None);
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn pauses_vary_once_all_peers_know_that() {
         (1..=4).for_each(|task| driver.carry_out(task, EndingResult::Failed));
         let pauses: BTreeSet<u128> = (1..=4).map(|task| pause_of(&driver, task)).collect();
         assert!(pauses.len() == different && pauses.iter().all(|ms| (3750..6250).contains(ms)), "{pauses:?}");
-        assert_eq!(trouble(&driver), Some(4));
+        assert_eq!(issue(&driver), Some(4));
     }
 }
 
@@ -143,18 +143,18 @@ fn a_permanent_refusal_holds_nothing_back_and_shows_until_a_message_is_taken() {
     driver.carry_out(1, EndingResult::Refused);
     driver.restart();
     assert_eq!(
-        (driver.task(1).state, assigned(&driver), trouble(&driver)),
+        (driver.task(1).state, assigned(&driver), issue(&driver)),
         (TaskState::Failed, vec![2], Some(0))
     );
     driver.carry_out(2, EndingResult::Succeeded);
-    assert_eq!(trouble(&driver), None);
+    assert_eq!(issue(&driver), None);
 
     driver.apply(Command::Resent { action: name("tell"), failure: Some("down".to_string()) }).unwrap();
-    assert_eq!(trouble(&driver), Some(0));
+    assert_eq!(issue(&driver), Some(0));
     driver.try_delete(Kind::Trigger, "hot0").unwrap();
     driver.try_delete(Kind::Action, "tell").unwrap();
     driver.pass(1000);
-    assert_eq!(trouble(&driver), None);
+    assert_eq!(issue(&driver), None);
 }
 
 #[test]
@@ -205,19 +205,19 @@ fn a_message_or_an_alert_that_no_peer_can_send_is_a_problem() {
     };
     Arc::make_mut(&mut action).peer_labels = ["zone=dmz".to_string()].into();
     driver.put("tell", Spec::Action(action));
-    let reason = |driver: &Driver| driver.state.delivery_troubles()[&name("tell")].reason.clone();
+    let reason = |driver: &Driver| driver.state.delivery_issues()[&name("tell")].reason.clone();
     let lacking = "no peer that takes work has the label `zone=dmz`";
     load(&mut driver, 5.0);
-    assert_eq!((trouble(&driver), reason(&driver).as_str()), (Some(1), lacking));
+    assert_eq!((issue(&driver), reason(&driver).as_str()), (Some(1), lacking));
 
     let work = ["zone=dmz".to_string()].into();
     driver.open_with(2, 99, Capabilities { work, tasks_max: 8, version: "1".to_string() });
     driver.pass(1000);
-    assert_eq!(trouble(&driver), None);
+    assert_eq!(issue(&driver), None);
     driver.carry_out(1, EndingResult::Succeeded);
     driver.alive.remove(&PeerId(2));
     driver.pass(30_000);
-    assert_eq!((trouble(&driver), reason(&driver).as_str()), (Some(0), lacking));
+    assert_eq!((issue(&driver), reason(&driver).as_str()), (Some(0), lacking));
 }
 
 #[test]
@@ -229,6 +229,6 @@ fn a_message_that_gets_no_run_is_a_problem_once_all_peers_know_that() {
         driver.state.runs.shares_mut().add(&RunOwner::Trigger(name("other")), Budget::Runs, OPEN_RUNS_MAX);
         load(&mut driver, 5.0);
         assert_eq!(driver.events(|kind| matches!(kind, EventKind::NotificationDropped(..))).len(), 1);
-        assert_eq!(trouble(&driver), expected);
+        assert_eq!(issue(&driver), expected);
     }
 }

@@ -135,7 +135,7 @@ fn nothing_is_kept_for_longer_than_its_time() {
     assert!(!is_lost(&driver));
     driver.pass(1_000);
     assert!(is_lost(&driver) && driver.state.objects.kept.is_empty());
-    assert_eq!(driver.state.shelved_releases(&name("release")).count(), 0);
+    assert_eq!(driver.state.deleted_releases(&name("release")).count(), 0);
     undo(&mut driver, &job);
     assert_eq!(installed(&mut driver, 2), [""; 0]);
 }

@@ -27,7 +27,7 @@ pub(crate) struct DeletedRelease {
 
 impl State {
     /// The deleted releases that belong to a job of this name, each with its cluster.
-    pub fn shelved_releases<'a>(&'a self, job: &'a Name) -> impl Iterator<Item = (&'a Name, &'a Release)> {
+    pub fn deleted_releases<'a>(&'a self, job: &'a Name) -> impl Iterator<Item = (&'a Name, &'a Release)> {
         let all = self.releases.deleted.iter().map(|(_, deleted)| (&deleted.cluster, &deleted.release));
         all.filter(move |(_, release)| release.job == *job)
     }

@@ -113,7 +113,7 @@ impl State {
         if let Some((sample, condition)) = compared {
             all.push(("RSCALER_COUNTER", sample.series.counter.to_string()));
             all.extend(
-                sample.series.instance.as_ref().map(|name| ("RSCALER_INSTANCE", name.replace('\0', ""))),
+                sample.series.own_labels.as_ref().map(|name| ("RSCALER_INSTANCE", name.replace('\0', ""))),
             );
             all.extend(sample.value.map(|value| ("RSCALER_VALUE", value.to_string())));
             all.extend(condition.map(|condition| ("RSCALER_THRESHOLD", condition.threshold.to_string())));

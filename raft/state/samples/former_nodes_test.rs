@@ -250,7 +250,8 @@ fn a_replay_has_each_node_only_for_its_time() {
     };
     let stays = [stay("a~1", 0, Some(100)), stay("a", 100, None), stay("b~2", 200, Some(300))];
     let series = |place: &str, from: i64, to: i64, hot: std::ops::Range<i64>| {
-        let key = SeriesKey { counter: "load1".into(), node: place.into(), jvm: None, instance: None };
+        let key =
+            SeriesKey { counter: "load1".into(), node: place.into(), target_labels: None, own_labels: None };
         let sample = |time| Sample { at: at(time), value: if hot.contains(&time) { 9.0 } else { 1.0 } };
         (key, secs(10), (from..=to).step_by(10).map(sample).collect::<Vec<_>>())
     };

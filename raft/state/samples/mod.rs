@@ -242,7 +242,7 @@ impl State {
             labelled::is_well_formed(key)
         } else {
             !key.is_labelled()
-                && key.instance.as_ref().is_none_or(|instance| instance.len() <= INSTANCE_BYTES_MAX)
+                && key.own_labels.as_ref().is_none_or(|instance| instance.len() <= INSTANCE_BYTES_MAX)
         };
         is_covered && fits
     }
@@ -590,7 +590,7 @@ mod tests {
         let origin = Actor::System.into();
         for instance in (0..90_000).map(|number: u32| number.to_string()) {
             let at = state.at(1);
-            let key = KeyRef { counter: "a", node: "", jvm: None, instance: Some(&instance) };
+            let key = KeyRef { counter: "a", node: "", target_labels: None, own_labels: Some(&instance) };
             state.series.intern(at, key).unwrap();
         }
         let mut keep = |days| {
@@ -644,7 +644,8 @@ mod tests {
             state.change_settings(&origin, &wanted, None).map_err(|refused| refused.message)?;
             state.follow_series_rules();
             for instance in (0..5000).map(|number: u32| number.to_string()) {
-                let key = KeyRef { counter: "a", node: "web01", jvm: None, instance: Some(&instance) };
+                let key =
+                    KeyRef { counter: "a", node: "web01", target_labels: None, own_labels: Some(&instance) };
                 let _ = state.series.intern(state.at(1), key);
             }
             Ok::<_, String>(state.series.count())
@@ -660,7 +661,7 @@ mod tests {
         driver.fleet(&["web01"]);
         let mut command = pushed(&[("web01", 0, 1.0)]);
         let Command::Samples(batch) = &mut command else { panic!("it is one") };
-        batch.keys[0].instance = Some("~before-clock-change-5".into());
+        batch.keys[0].own_labels = Some("~before-clock-change-5".into());
         let answer = driver.propose(Proposal { request: None, origin: Actor::System.into(), command });
         assert_eq!(answer, Ok(Reply::Samples { accepted: 0, dropped: 1, full: None }));
     }

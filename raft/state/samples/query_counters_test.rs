@@ -52,7 +52,8 @@ fn write(driver: &mut Driver, counter: &str, place: &str, value: f64) -> bool {
     let mut command = pushed(&[(place, 0, value)]);
     let Command::Samples(batch) = &mut command else { panic!("it is one") };
     let key = &mut batch.keys[0];
-    (key.counter, key.jvm, key.instance) = (counter.into(), Some(target.into()), Some(set.into()));
+    (key.counter, key.target_labels, key.own_labels) =
+        (counter.into(), Some(target.into()), Some(set.into()));
     matches!(driver.apply(command), Ok(Reply::Samples { accepted: 1, .. }))
 }
 

@@ -114,27 +114,27 @@ pub(crate) fn only(done: &[String], words: &str) -> Vec<String> {
 
 /// Reports that an expression has these results, and that all nodes were just measured. An empty name stands for the cluster.
 pub(crate) fn read(driver: &mut Driver, purpose: Purpose, values: &[(&str, f64)]) {
-    read_with(driver, purpose, values, |_, now| Sign::Measured(now));
+    read_with(driver, purpose, values, |_, now| DataStatus::Measured(now));
 }
 
 pub(crate) fn read_with(
     driver: &mut Driver,
     purpose: Purpose,
     values: &[(&str, f64)],
-    sign: impl Fn(&str, Timestamp) -> Sign,
+    status: impl Fn(&str, Timestamp) -> DataStatus,
 ) {
     driver.pass(1000);
     let values = values.iter().map(|(node, value)| (Name::new(node).ok(), vec![*value])).collect();
     let at = driver.state.clock().wall;
     let measured = if matches!(purpose, Purpose::Rule(_)) { Vec::new() } else { nodes(driver) };
-    let signs = measured.into_iter().map(|node| (Some(name(&node)), sign(&node, at)));
+    let data_statuses = measured.into_iter().map(|node| (Some(name(&node)), status(&node, at)));
     let readings = PolicyReadings {
         cluster: name("web"),
         version: driver.state.expressions_of(&name("web")).unwrap().version,
         at,
         results: [(purpose, Ok(values))].into(),
         unmatched: BTreeMap::new(),
-        signs: [(purpose, signs.collect())].into(),
+        data_statuses: [(purpose, data_statuses.collect())].into(),
     };
     driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();
 }
@@ -552,7 +552,7 @@ fn no_machine_is_deleted_by_an_expression_without_series_or_behind_the_back_of_i
     let unmatched = [(Purpose::Busy, "jbos".to_string())].into();
     let readings = PolicyReadings {
         unmatched,
-        signs: BTreeMap::new(),
+        data_statuses: BTreeMap::new(),
         ..driver.state.fresh_readings(&name("web")).unwrap().clone()
     };
     driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();

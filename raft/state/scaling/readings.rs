@@ -11,7 +11,7 @@ use rscaler_command::{Outcome, PolicyReadings, Rejection, Reply};
 use rscaler_decide::hold;
 use rscaler_model::holds::Busy;
 use rscaler_model::{
-    Actor, FactCause, FactDetail, FactType, Kind, MachineStage, Name, Purpose, Sign, Timestamp,
+    Actor, DataStatus, FactCause, FactDetail, FactType, Kind, MachineStage, Name, Purpose, Timestamp,
 };
 
 /// The results of one expression, by node.
@@ -101,7 +101,7 @@ impl State {
 
     fn note_busy(&mut self, readings: &PolicyReadings, busy: &Values) {
         for node in busy.keys().flatten() {
-            let at = readings.sign(Purpose::Busy, Some(node)).and_then(Sign::measured);
+            let at = readings.data_status(Purpose::Busy, Some(node)).and_then(DataStatus::measured);
             if at.is_some()
                 && self.machine(node).is_some_and(|machine| machine.stage == MachineStage::Leaving)
             {
@@ -122,10 +122,10 @@ impl State {
     ) -> Option<Busy> {
         self.policy_of(cluster)?.1.busy.as_ref()?;
         let readings = self.fresh_readings(cluster).filter(|readings| readings.at > since);
-        let sign = readings.and_then(|readings| readings.sign(Purpose::Busy, Some(node)));
+        let status = readings.and_then(|readings| readings.data_status(Purpose::Busy, Some(node)));
         let busy_at = self.balancing.host(node).leaving.busy_at.filter(|at| *at > since);
         let may_still_work = busy_at.is_some_and(|at| self.globals.clock.wall.since(at) < GRACEFUL_STOP);
-        match (readings.and_then(|readings| readings.results.get(&Purpose::Busy)), sign) {
+        match (readings.and_then(|readings| readings.results.get(&Purpose::Busy)), status) {
             (_, None) if readings.is_some_and(|readings| readings.unmatched.contains_key(&Purpose::Busy)) => {
                 Some(Busy::NoSeries)
             }
@@ -133,9 +133,9 @@ impl State {
             (None, _) => Some(Busy::NotEvaluated),
             (Some(Ok(busy)), _) if busy.contains_key(&Some(node.clone())) => Some(Busy::Confirmed),
             _ if !self.has_rotation() => None,
-            (_, Some(Sign::Measured(at))) if at > since => None,
-            (_, Some(Sign::Measured(_))) => Some(Busy::StaleSample),
-            (_, Some(Sign::Stopped(at))) if at > since && may_have_stopped && !may_still_work => None,
+            (_, Some(DataStatus::Measured(at))) if at > since => None,
+            (_, Some(DataStatus::Measured(_))) => Some(Busy::StaleSample),
+            (_, Some(DataStatus::Stopped(at))) if at > since && may_have_stopped && !may_still_work => None,
             _ => Some(Busy::NoSample),
         }
     }

@@ -71,8 +71,12 @@ impl State {
         for cluster in self.scaling.policies.keys().cloned().collect::<Vec<_>>() {
             for (instance, value) in self.scaling_readings(&cluster) {
                 let place = scaling_place(&cluster);
-                let key =
-                    KeyRef { counter: SCALING_COUNTER, node: &place, jvm: None, instance: Some(&instance) };
+                let key = KeyRef {
+                    counter: SCALING_COUNTER,
+                    node: &place,
+                    target_labels: None,
+                    own_labels: Some(&instance),
+                };
                 let made = At { index, now_ms: now };
                 if let Ok(id) = self.series.intern(made, key) {
                     // This fails only if the clock has gone back. The series then already has values for these times.

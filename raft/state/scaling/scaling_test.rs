@@ -598,7 +598,12 @@ fn the_size_and_the_load_of_a_cluster_are_known_after_its_nodes_are_gone() {
     let recorded = |driver: &Driver, instance| {
         let place = scaling_place(&name("web"));
         let series = driver.state.series();
-        let key = KeyRef { counter: SCALING_COUNTER, node: &place, jvm: None, instance: Some(instance) };
+        let key = KeyRef {
+            counter: SCALING_COUNTER,
+            node: &place,
+            target_labels: None,
+            own_labels: Some(instance),
+        };
         let id = series.id(key)?;
         let mut values: Vec<f64> =
             series.window(id, 0, i64::MAX).into_iter().map(|(_, value)| value).collect();

@@ -84,7 +84,7 @@ fn expected_verdict(state: &State, cluster: &Name, host: &Name, verdict: Verdict
     let Some(failing_since) = start_of_newest_failure(state, host) else { return verdict };
     let measured_at = state
         .fresh_readings(cluster)
-        .and_then(|readings| readings.sign(Purpose::Unhealthy, Some(host))?.measured());
+        .and_then(|readings| readings.data_status(Purpose::Unhealthy, Some(host))?.measured());
     let is_new = measured_at.is_none_or(|at| at <= failing_since);
     if is_new && state.checks_health(cluster) { verdict.min(Verdict::Suspect) } else { verdict }
 }

@@ -136,7 +136,9 @@ impl State {
                 // Without nodes, the first sample is enough to add a node.
                 _ if row.desired == 0 => None,
                 Some(_) => self.sampled_at(measure, cluster, &warm),
-                None => readings.and_then(|readings| readings.sign(Purpose::of_rule(at), None)?.measured()),
+                None => {
+                    readings.and_then(|readings| readings.data_status(Purpose::of_rule(at), None)?.measured())
+                }
             });
             let source = Source::of(at, measure, readings);
             values.push(match self.read_whole(cluster, &warm, measure, source) {
@@ -196,8 +198,9 @@ impl State {
                 self.value_at(measure, node.as_str()).is_none()
                     && self.series_at(measure, node.as_str()).any(|id| self.was_recently_measured(id))
             }
-            None => readings
-                .is_some_and(|readings| readings.sign(Purpose::of_rule(position), Some(node)).is_some()),
+            None => readings.is_some_and(|readings| {
+                readings.data_status(Purpose::of_rule(position), Some(node)).is_some()
+            }),
         }
     }
 

@@ -365,8 +365,8 @@ pub fn pushed(samples: &[(&str, i64, f64)]) -> Command {
         .map(|(node, _, _)| SeriesKey {
             counter: "load1".into(),
             node: (*node).into(),
-            jvm: None,
-            instance: None,
+            target_labels: None,
+            own_labels: None,
         })
         .collect();
     let rows = samples.iter().enumerate().map(|(position, (_, at, value))| SampleRow {

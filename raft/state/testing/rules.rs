@@ -84,8 +84,8 @@ impl Driver {
         let key = |(node, instance, _): &(&str, &str, f64)| SeriesKey {
             counter: "load1".into(),
             node: (*node).into(),
-            jvm: None,
-            instance: Some((*instance).into()),
+            target_labels: None,
+            own_labels: Some((*instance).into()),
         };
         let rows = samples.iter().zip(0..).map(|(sample, key)| SampleRow {
             series: RowSeries::New(key),

@@ -98,7 +98,7 @@ impl State {
             _ => None,
         };
         let (counter, jvm, instance) = match (subject, &key) {
-            (_, Some(key)) => (Some(&*key.counter), key.jvm.as_deref(), key.instance.as_deref()),
+            (_, Some(key)) => (Some(&*key.counter), key.target_labels.as_deref(), key.own_labels.as_deref()),
             (Subject::Place { jvm, instance, .. }, _) => (None, jvm.as_deref(), instance.as_deref()),
             (Subject::Silence { condition, .. } | Subject::Cluster { condition: Some(condition) }, _) => {
                 (counter(*condition), None, None)

@@ -1,4 +1,4 @@
-//! The built-in triggers, with which the control plane reports its own troubles. Plans raise and end their alerts. From there on
+//! The built-in triggers, with which the control plane reports its own issues. Plans raise and end their alerts. From there on
 //! they work like triggers with an expression, and notify the default receivers.
 
 use std::collections::BTreeMap;

@@ -212,7 +212,12 @@ impl State {
             let Some(alert) = self.identify(name, &one.subject) else { continue };
             let node = alert.node.as_ref().map_or("", Name::as_str).into();
             let instance = Some(alert.own_labels()).filter(|text| !text.is_empty()).map(Into::into);
-            one.series = Some(SeriesKey { counter: Arc::clone(name.as_arc()), node, jvm: None, instance });
+            one.series = Some(SeriesKey {
+                counter: Arc::clone(name.as_arc()),
+                node,
+                target_labels: None,
+                own_labels: instance,
+            });
             one.value = alert.value().filter(|value| value.is_finite());
             one.at = progress.map(|progress| progress.at);
             if let Phase::Pending { since, gaps } = one.phase {

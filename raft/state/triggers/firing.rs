@@ -57,7 +57,7 @@ pub(crate) fn compared<'a>(
 
 fn is_met(condition: &Condition, one: &Evidence) -> bool {
     condition.counter.as_str() == &*one.series.counter
-        && condition.instance.as_ref().is_none_or(|name| one.series.instance.as_deref() == Some(name))
+        && condition.instance.as_ref().is_none_or(|name| one.series.own_labels.as_deref() == Some(name))
         && one.value.is_some_and(|value| condition.op.holds(value, condition.threshold))
 }
 
@@ -69,7 +69,7 @@ fn describe(
     state: Option<&State>,
 ) -> String {
     let series = &one.series;
-    let place = match (&series.instance, node) {
+    let place = match (&series.own_labels, node) {
         (Some(instance), _) => format!(" `{instance}`"),
         (None, None) if let Some(cluster) = cluster_of_place(&series.node) => {
             format!(" of cluster `{cluster}`")

@@ -43,7 +43,7 @@ pub fn shrinking_cluster(machines: usize) -> State {
         at: state.clock().wall,
         results: [(Purpose::Unhealthy, Ok(Default::default()))].into(),
         unmatched: Default::default(),
-        signs: Default::default(),
+        data_statuses: Default::default(),
     };
     state.take_policy_readings(&readings).unwrap();
     state
@@ -104,9 +104,15 @@ impl Workload<'_> {
         let meta = &state.object(Kind::ScalingPolicy, &name("web")).unwrap().meta;
         let version = (meta.uid, meta.version);
         let at = state.clock().wall;
-        let (results, unmatched, signs) = Default::default();
-        let readings =
-            rscaler_command::PolicyReadings { cluster: name("web"), version, at, results, unmatched, signs };
+        let (results, unmatched, data_statuses) = Default::default();
+        let readings = rscaler_command::PolicyReadings {
+            cluster: name("web"),
+            version,
+            at,
+            results,
+            unmatched,
+            data_statuses,
+        };
         self.apply("the readings of a policy", Command::ReadPolicy(Box::new(readings))).unwrap();
         let replace = Command::ReplaceNode(name(&self.node(0)));
         self.apply("a node of people is not replaced", replace).unwrap_err();

@@ -2,8 +2,8 @@
 
 pub(crate) mod api;
 mod drain;
+pub mod issues;
 pub mod peers;
 pub(crate) mod settings;
 pub mod status;
-pub mod troubles;
 pub mod version;

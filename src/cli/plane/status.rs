@@ -2,8 +2,8 @@
 
 use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter};
 use rscaler_types::{
-    BackupStatus, Counts, DiagnosisStatus, Event, EventType, Kind, Peer, PeerRole, Standing, Steadiness,
-    TriggerState, Trouble, Usage,
+    BackupStatus, Counts, DiagnosisStatus, Event, EventType, Issue, Kind, Peer, PeerRole, Standing,
+    Steadiness, TriggerState, Usage,
 };
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -22,7 +22,7 @@ const RUNNING_MAX: usize = 100;
 /// The command reads this many events, and shows only the newest notable ones.
 const EVENTS_READ: usize = 50;
 const EVENTS_SHOWN: usize = 10;
-const TROUBLES_SHOWN: usize = 20;
+const ISSUES_SHOWN: usize = 20;
 
 /// Runs `rscaler status`. It fails if there is no leader.
 pub(crate) async fn show(at: &Where, format: Format) -> Done {
@@ -64,11 +64,11 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     // Errors are ignored here: an older peer lacks these endpoints, and the rest is still worth showing.
     let steadiness = client.steadiness().await.ok();
     let samples = samples.ok();
-    let troubles = client.delivery_troubles().await.ok();
+    let issues = client.delivery_issues().await.ok();
     let backups = client.backup_status().await.ok();
-    let list = super::troubles::read(client).await.unwrap_or_default();
-    let list: Vec<Trouble> =
-        list.into_iter().filter(|trouble| trouble.status >= DiagnosisStatus::Warning).collect();
+    let list = super::issues::read(client).await.unwrap_or_default();
+    let list: Vec<Issue> =
+        list.into_iter().filter(|issue| issue.status >= DiagnosisStatus::Warning).collect();
     let incidents = client.incidents(&json!({})).await.unwrap_or_default();
     let triggers = client.trigger_states().await?;
     let failed: Vec<String> = triggers.iter().filter_map(last_run_failed).collect();
@@ -86,7 +86,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
         let all = json!({
             "peers": peers, "clusters": clusters, "nodes": nodes,
             "failing_checks": failing, "runs": running, "firing": firing, "events": events,
-            "usage": usage, "samples": samples, "steadiness": steadiness, "delivery_troubles": troubles,
+            "usage": usage, "samples": samples, "steadiness": steadiness, "delivery_troubles": issues,
             "backups": backups, "troubles": list, "open_incidents": incidents.len(),
         });
         return output::object(format, &all);
@@ -125,9 +125,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
             output::counted(incidents.len(), "open incident")
         ))?;
     }
-    for Trouble { message, advice, .. } in
-        list.iter().filter(|trouble| is_shown(trouble)).take(TROUBLES_SHOWN)
-    {
+    for Issue { message, advice, .. } in list.iter().filter(|issue| is_shown(issue)).take(ISSUES_SHOWN) {
         output::print_line(&format!(
             "{}\n  -> {}\n",
             output::coloured(&output::printable(message), 33),
@@ -161,10 +159,10 @@ fn is_disabled(triggers: &[TriggerState], name: &rscaler_types::Name) -> bool {
     triggers.iter().any(|state| state.trigger == *name && !state.enabled)
 }
 
-/// Whether `status` prints this trouble. It counts failing readings in a separate line, and leaves most advice to `doctor`.
-fn is_shown(trouble: &Trouble) -> bool {
-    (trouble.trigger.is_some() || trouble.check == "backups")
-        && !(trouble.check == "checks" && trouble.cluster.is_some())
+/// Whether `status` prints this issue. It counts failing readings in a separate line, and leaves most advice to `doctor`.
+fn is_shown(issue: &Issue) -> bool {
+    (issue.trigger.is_some() || issue.check == "backups")
+        && !(issue.check == "checks" && issue.cluster.is_some())
 }
 
 /// Formats the line about the last backup, such as `last good backup: 3h ago, /mnt/daily.backup by peer p1`.

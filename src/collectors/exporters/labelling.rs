@@ -63,7 +63,12 @@ impl Keys {
 
     /// The stored series of the target that was read at `place`.
     pub(super) fn stored<'a>(&self, state: &'a State, counter: &Name, place: &str) -> TargetSeries<'a> {
-        let key = KeyRef { counter: counter.as_str(), node: place, jvm: Some(&self.own), instance: None };
+        let key = KeyRef {
+            counter: counter.as_str(),
+            node: place,
+            target_labels: Some(&self.own),
+            own_labels: None,
+        };
         state.series().target_series(key)
     }
 

@@ -202,7 +202,7 @@ fn metrics_to_describe(state: &State, job: &Job, read: &ReadResult, checks_all: 
     let measured = read.result.iter().flatten().filter(|measured| checks_all || measured.id.is_none());
     let sets = measured.filter_map(|measured| match measured.own_labels.as_deref() {
         Some(set) => Some(set),
-        None => state.series().key(measured.id?)?.instance.as_deref(),
+        None => state.series().key(measured.id?)?.own_labels.as_deref(),
     });
     let metrics = sets.map(|set| read_set(set).0);
     metrics.filter(|metric| state.wants_metadata(&job.counter, metric)).map(str::to_string).collect()

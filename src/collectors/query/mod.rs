@@ -211,7 +211,7 @@ fn run(
 }
 
 fn key_of(key: &SeriesKey) -> Key {
-    (Arc::clone(&key.node), key.jvm.clone(), key.instance.clone())
+    (Arc::clone(&key.node), key.target_labels.clone(), key.own_labels.clone())
 }
 
 /// Returns the places of a cluster's nodes and of the cluster itself, in ascending order.
@@ -235,7 +235,8 @@ fn fill_in(
     values: &mut BTreeMap<Key, f64>,
 ) {
     let own: Arc<str> = cluster_place(cluster.as_str()).into();
-    let stand_in = KeyRef { counter: job.counter.as_str(), node: &own, jvm: None, instance: None };
+    let stand_in =
+        KeyRef { counter: job.counter.as_str(), node: &own, target_labels: None, own_labels: None };
     let last = handle.read(|state| state.series().id(stand_in).and_then(|id| state.series().latest(id)));
     if values.is_empty() && unmeasured.is_empty() {
         values.insert((Arc::clone(&own), None, None), default);

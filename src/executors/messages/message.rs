@@ -360,7 +360,7 @@ impl Message {
             instance: detail
                 .series
                 .as_ref()
-                .and_then(|series| series.instance.as_deref())
+                .and_then(|series| series.own_labels.as_deref())
                 .map(str::to_string),
             values: detail.series.as_ref().map_or_else(Vec::new, |series| {
                 // Only recent samples are used. A firing may be days old, and then its end says more than its beginning.

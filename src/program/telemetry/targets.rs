@@ -26,7 +26,7 @@ const TARGETS: &[(&str, &str)] = &[
     ("rscaler_api::routes::remote_write", "rscaler_server::routes::samples::remote_write"),
     ("rscaler_api::server::upgrade", "rscaler_server::server::pending_upgrade"),
     ("rscaler_api::streams", "rscaler_server::limits::streams"),
-    ("rscaler_raft::engine::consensus::mend", "rscaler_replication::engine::consensus::integrity::mend"),
+    ("rscaler_raft::engine::consensus::mend", "rscaler_replication::engine::consensus::integrity::repair"),
     // The first matching row is used, so whole crates are listed after their modules.
     ("rscaler_api", "rscaler_server"),
     ("rscaler_raft", "rscaler_replication"),

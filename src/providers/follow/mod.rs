@@ -1,7 +1,7 @@
 //! Clusters whose nodes come and go with an inventory, or with the instances of EC2 that have a tag.
 //!
 //! The leader reads what each cluster follows, changes its nodes as a client would, and stores a report. The list of
-//! troubles shows the problems in that report. A slow inventory delays only its own cluster.
+//! issues shows the problems in that report. A slow inventory delays only its own cluster.
 
 mod compare;
 mod frozen;

@@ -137,7 +137,7 @@ fn fill_up(store: &mut SeriesStore, counter: &str, host: &str, at: At) -> Vec<(S
         let mut labels: Vec<_> = labels.iter().chain([("copy", number.as_str())]).collect();
         let mut set = String::new();
         write_set(metric, &mut labels, &mut set);
-        all.push((store.intern(at, KeyRef { instance: Some(&set), ..key.parts() }).unwrap(), original));
+        all.push((store.intern(at, KeyRef { own_labels: Some(&set), ..key.parts() }).unwrap(), original));
     }
     all
 }

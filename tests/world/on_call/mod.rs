@@ -23,7 +23,7 @@ use self::peers::Peers;
 use crate::Seconds;
 use crate::plane::wall;
 
-/// The interval of readings, and of the planner for troubles.
+/// The interval of readings, and of the planner for issues.
 const INTERVAL: Seconds = 10;
 const SCHEDULE_PERIOD: Seconds = 60;
 
@@ -48,7 +48,7 @@ fn play(hosts: usize, events: &[(Seconds, Event)], length: Seconds) -> Result<us
         }
         if now.is_multiple_of(INTERVAL) {
             shift.collect();
-            shift.peers.plan_troubles(u64::from(now / INTERVAL));
+            shift.peers.plan_issues(u64::from(now / INTERVAL));
             shift.peers.plan("clusters", shift.peers.read(rscaler_observe::clusters::plan));
             shift.oracle.watch(&shift.fleet)?;
         }

@@ -7,8 +7,8 @@ use rscaler_command::{Command, Reply};
 use rscaler_handle::Handle;
 use rscaler_model::level::FEATURE_LEVEL;
 use rscaler_model::{Capabilities, Fingerprint, PeerId, PeerRole};
-use rscaler_observe::troubles::{observe, with_baseline};
-use rscaler_planners::troubles;
+use rscaler_observe::issues::{observe, with_baseline};
+use rscaler_planners::issues;
 use rscaler_state::State;
 use rscaler_state::plans::next_revision;
 use rscaler_state::testing::{join_token, name};
@@ -82,9 +82,9 @@ impl Peers {
         ));
     }
 
-    pub(super) fn plan_troubles(&self, round: u64) {
-        let (baseline, found) = with_baseline(&self.handle, || troubles::find(&observe(&self.handle)));
-        self.plan("troubles", troubles::alerts::plan(&baseline, &found, round));
+    pub(super) fn plan_issues(&self, round: u64) {
+        let (baseline, found) = with_baseline(&self.handle, || issues::find(&observe(&self.handle)));
+        self.plan("troubles", issues::alerts::plan(&baseline, &found, round));
     }
 
     pub(super) fn plan(&self, planner: &str, changes: Vec<PlannedChange>) {

@@ -166,7 +166,7 @@ impl World {
 }
 
 fn load_key(place: &str) -> SeriesKey {
-    KeyRef { counter: "load", node: place, jvm: None, instance: None }.to_key()
+    KeyRef { counter: "load", node: place, target_labels: None, own_labels: None }.to_key()
 }
 
 fn metric_key(host: &Name, metric: &str, labels: &mut [(&str, &str)]) -> SeriesKey {

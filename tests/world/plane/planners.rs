@@ -3,8 +3,8 @@
 use rand::Rng;
 use rscaler_command::Command;
 use rscaler_command::plans::{Plan, PlannedChange};
-use rscaler_observe::troubles::{frozen, observe, with_baseline};
-use rscaler_planners::troubles;
+use rscaler_observe::issues::{frozen, observe, with_baseline};
+use rscaler_planners::issues;
 use rscaler_state::plans::next_revision;
 use rscaler_state::testing::name;
 
@@ -12,7 +12,7 @@ use crate::Seconds;
 use crate::world::World;
 
 /// Alerts wait for minutes, so a longer pause than the leader's changes little, and saves time.
-const TROUBLES_PAUSE: Seconds = 15;
+const ISSUES_PAUSE: Seconds = 15;
 /// One plan may lead to the next, but not for ever.
 const ROUNDS_MAX: usize = 20;
 
@@ -29,8 +29,8 @@ impl World {
             let is_of_leader = plan.term == self.plane.term;
             assert_eq!(self.plane.apply(Command::Plan(plan)).is_ok(), is_of_leader);
         }
-        if now.is_multiple_of(TROUBLES_PAUSE) {
-            self.plan_troubles();
+        if now.is_multiple_of(ISSUES_PAUSE) {
+            self.plan_issues();
         }
         // The next readings wake it.
         if self.plane.is_planner_idle.get() {
@@ -46,11 +46,11 @@ impl World {
         panic!("the planner never rests: {:?}", self.plane.read(rscaler_observe::clusters::plan));
     }
 
-    fn plan_troubles(&mut self) {
+    fn plan_issues(&mut self) {
         let handle = &self.plane.handle;
-        let round = u64::from(self.site.now / TROUBLES_PAUSE);
-        let (baseline, found) = with_baseline(handle, || troubles::find(&observe(handle)));
-        let changes = troubles::alerts::plan(&baseline, &found, round);
+        let round = u64::from(self.site.now / ISSUES_PAUSE);
+        let (baseline, found) = with_baseline(handle, || issues::find(&observe(handle)));
+        let changes = issues::alerts::plan(&baseline, &found, round);
         if handle.read(frozen::is_needed) {
             for command in handle.read(|state| frozen::plan_as_evaluations(state, changes)) {
                 self.plane.apply(command).unwrap();

@@ -25,7 +25,7 @@ use rscaler_model::{Name, Timestamp};
 use super::health::{Condition, Judgement, WAIT_MAX, has_lasted, has_never_passed, is_read, is_stopped};
 use super::memory::Memory;
 use super::placement::Rule;
-use crate::troubles::Hosts;
+use crate::issues::Hosts;
 
 /// A host that the guard has kept stays for another `unhealthy_for`, and at least this long.
 const GRACE_PERIOD_MIN: Duration = Duration::from_secs(10);

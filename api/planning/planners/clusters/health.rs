@@ -13,7 +13,7 @@ use std::time::Duration;
 use rscaler_command::cluster_changes::ClusterChange;
 use rscaler_decide::observed::{Cluster, HealthCheck, Host};
 use rscaler_model::health::{CheckResult, Health, HealthGate, Verdict};
-use rscaler_model::{FactCause, FactType, ScalingFailure, Sign, Timestamp};
+use rscaler_model::{DataStatus, FactCause, FactType, ScalingFailure, Timestamp};
 use rscaler_util::backoff;
 
 use super::frozen::old_form;
@@ -150,8 +150,8 @@ pub(super) fn has_never_passed(cluster: &Cluster, host: &Host, memory: Memory) -
 
 /// Whether the health check has a current reading of a host.
 pub(super) fn is_read(host: &Host) -> bool {
-    // Only some hosts have a `Sign`, which holds the freshness of their readings. Any other host counts as read unless it is silent.
-    host.readings.sign.map_or(!host.readings.is_silent, |sign| sign.measured().is_some())
+    // Only some hosts have a `DataStatus`, which holds the freshness of their readings. Any other host counts as read unless it is silent.
+    host.readings.data_status.map_or(!host.readings.is_silent, |status| status.measured().is_some())
 }
 
 /// Whether a host answers neither logins, nor the health check, nor other readings of its application.
@@ -260,7 +260,7 @@ fn check_result(
     if host.readings.is_named {
         return Some(CheckResult::Failed);
     }
-    host.readings.sign?;
+    host.readings.data_status?;
     if is_read(host) {
         return Some(CheckResult::Passed);
     }
@@ -286,7 +286,7 @@ fn update_service(
     let host = judgement.host;
     let now = cluster.now;
     let health_gate = judgement.health.health_gate;
-    let read_at = host.readings.sign.and_then(Sign::measured);
+    let read_at = host.readings.data_status.and_then(DataStatus::measured);
     match (health_gate, result) {
         (Some((HealthGate::Unhealthy, _)), _)
             if judgement.health.is_unhealthy || is_backing_off(cluster, check, judgement.memory) => {}
@@ -329,7 +329,7 @@ fn update_service(
 fn refuses_login_after_restore(host: &Host) -> bool {
     host.health.is_proven
         && host.health.failing_since.is_none()
-        && host.readings.sign == Some(Sign::Silent)
+        && host.readings.data_status == Some(DataStatus::Silent)
         && !host.readings.is_silent
 }
 

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use rscaler_command::cluster_changes::ClusterChange;
 use rscaler_decide::observed::Host;
-use rscaler_model::{FactType, MachineStage, ReplaceReason, Sign};
+use rscaler_model::{DataStatus, FactType, MachineStage, ReplaceReason};
 
 use super::census::{Census, has_fault_mark, is_replaceable, launch_order};
 use super::guard::is_down;
@@ -65,7 +65,7 @@ fn withdraw_needless_orders(census: &Census<'_>) -> Vec<ClusterChange> {
 /// failure.
 fn shows_new_fault(host: &Host) -> bool {
     host.readings.is_named
-        || matches!(host.readings.sign, Some(Sign::Stopped(_)))
+        || matches!(host.readings.data_status, Some(DataStatus::Stopped(_)))
         || host.machine.as_ref().is_some_and(|machine| machine.is_failing())
 }
 

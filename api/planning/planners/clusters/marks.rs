@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use rscaler_command::cluster_changes::ClusterChange;
 use rscaler_decide::observed::Host;
 use rscaler_model::health::Verdict;
-use rscaler_model::{FactCause, FactType, Machine, ReplaceReason, Sign};
+use rscaler_model::{DataStatus, FactCause, FactType, Machine, ReplaceReason};
 
 use super::HOSTS_MAX;
 use super::census::{Census, has_fault_mark, is_replaceable, launch_order};
@@ -61,7 +61,7 @@ fn has_never_started(census: &Census<'_>, host: &Host) -> bool {
         && matches!(host.verdict, Verdict::Untried | Verdict::Unhealthy)
         && has_never_passed(census.cluster, host, Memory::of(host))
         && matches!(machine.replace, None | Some(ReplaceReason::Surplus))
-        && matches!(host.readings.sign, Some(Sign::Stopped(_)))
+        && matches!(host.readings.data_status, Some(DataStatus::Stopped(_)))
         && census.cluster.now.since(machine.since) >= check.warm_up + check.unhealthy_for
 }
 

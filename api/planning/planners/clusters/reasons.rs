@@ -1,4 +1,4 @@
-//! Why a cluster is not as it should be. `scale explain` prints these reasons, and those that need a person become troubles.
+//! Why a cluster is not as it should be. `scale explain` prints these reasons, and those that need a person become issues.
 
 use std::fmt;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use rscaler_model::health::{CheckResult, Verdict};
 
 use super::health::{are_all_failing, has_lasted, is_judged};
 use super::memory::Memory;
-use crate::troubles::Hosts;
+use crate::issues::Hosts;
 
 /// A host that has been healthy again for this long is no longer reported, although its relapses are remembered for longer.
 const STEADY_AFTER: Duration = Duration::from_secs(120);
@@ -67,7 +67,7 @@ impl ReasonKind {
         }
     }
 
-    /// Whether the reason is a trouble, because it may last until a person acts.
+    /// Whether the reason is an issue, because it may last until a person acts.
     pub fn needs_person(self) -> bool {
         matches!(
             self,

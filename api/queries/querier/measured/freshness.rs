@@ -1,11 +1,11 @@
-//! Finds out whether and when each host of a cluster was measured for an expression. The answer for a host is a [`Sign`].
+//! Finds out whether and when each host of a cluster was measured for an expression. The answer for a host is a [`DataStatus`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::time::Duration;
 
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_model::{CounterSource, DAY, Name, SeriesId, Sign, Timestamp};
+use rscaler_model::{CounterSource, DAY, DataStatus, Name, SeriesId, Timestamp};
 use rscaler_promql::{Input, Inputs, StorageError};
 use rscaler_state::State;
 
@@ -50,7 +50,7 @@ pub(crate) enum FreshnessRule {
 #[derive(Default)]
 pub(crate) struct Freshness {
     /// The freshness of each node. A node has no entry if nothing indicates that it should have a series.
-    pub(crate) of_nodes: BTreeMap<Name, Sign>,
+    pub(crate) of_nodes: BTreeMap<Name, DataStatus>,
     /// Since when all series of the selector that changes fastest have had a sample.
     pub(crate) sampled: Option<Timestamp>,
     /// The longest interval of the counters.
@@ -58,17 +58,17 @@ pub(crate) struct Freshness {
 }
 
 impl Freshness {
-    /// Merges `sign` with the one that the node already has. The weaker one stays, unless any sample is enough and both are
+    /// Merges `status` with the one that the node already has. The weaker one stays, unless any sample is enough and both are
     /// measurements: then the newer one stays.
-    fn add(&mut self, node: &Name, sign: Sign, rule: FreshnessRule) {
-        let known = self.of_nodes.entry(node.clone()).or_insert(sign);
-        *known = match (*known, sign) {
-            (Sign::Measured(one), Sign::Measured(other))
+    fn add(&mut self, node: &Name, status: DataStatus, rule: FreshnessRule) {
+        let known = self.of_nodes.entry(node.clone()).or_insert(status);
+        *known = match (*known, status) {
+            (DataStatus::Measured(one), DataStatus::Measured(other))
                 if matches!(rule, FreshnessRule::AnySeries | FreshnessRule::Reading) =>
             {
-                Sign::Measured(one.max(other))
+                DataStatus::Measured(one.max(other))
             }
-            (known, sign) => known.weaker(sign),
+            (known, status) => known.weaker(status),
         };
     }
 }
@@ -93,7 +93,7 @@ impl Querier {
         query: &FreshnessQuery<'_>,
     ) -> Result<Freshness, StorageError> {
         let mut freshness = self.freshness_of(&TracedInputs::outermost(inputs), query)?;
-        freshness.of_nodes.values_mut().for_each(|sign| *sign = on_clock_of_log(*sign));
+        freshness.of_nodes.values_mut().for_each(|status| *status = on_clock_of_log(*status));
         Ok(freshness)
     }
 
@@ -113,7 +113,7 @@ impl Querier {
             .collect();
         if selectors.is_empty() {
             for node in query.nodes {
-                freshness.add(node, Sign::Measured(query.at), query.rule);
+                freshness.add(node, DataStatus::Measured(query.at), query.rule);
             }
         }
         let counts_readings = query.rule == FreshnessRule::Reading;
@@ -132,10 +132,10 @@ impl Querier {
         }
         if counts_readings && !has_sources {
             for node in query.nodes {
-                if let Some(sign) =
+                if let Some(status) =
                     self.step(|state| freshness_without_series(state, &traced.inputs, node, query.at))?
                 {
-                    freshness.add(node, sign, query.rule);
+                    freshness.add(node, status, query.rule);
                 }
             }
         }
@@ -161,9 +161,9 @@ impl Querier {
             }
             let Some(inner) = self.trace_rule(outer, selector, counter) else { continue };
             let of_inputs = self.freshness_of(&inner, query)?;
-            for (node, sign) in &of_inputs.of_nodes {
-                if sign.measured().is_none() {
-                    freshness.add(node, *sign, query.rule);
+            for (node, status) in &of_inputs.of_nodes {
+                if status.measured().is_none() {
+                    freshness.add(node, *status, query.rule);
                 }
             }
             // Only the lag of this one rule counts here.
@@ -190,17 +190,17 @@ impl Querier {
             if source.node.as_ref().is_some_and(|node| !query.nodes.contains(node)) {
                 continue;
             }
-            let sign = match self.step(|state| freshness_of_source(state, source, series, query))? {
-                Some(Sign::Measured(at)) => {
-                    Sign::Measured(at - lags.get(&source.counter).copied().unwrap_or_default())
+            let status = match self.step(|state| freshness_of_source(state, source, series, query))? {
+                Some(DataStatus::Measured(at)) => {
+                    DataStatus::Measured(at - lags.get(&source.counter).copied().unwrap_or_default())
                 }
                 Some(other) => other,
                 None => continue,
             };
-            oldest = [oldest, sign.measured()].into_iter().flatten().min();
+            oldest = [oldest, status.measured()].into_iter().flatten().min();
             if let Some(node) = &source.node {
                 without_series.remove(node);
-                freshness.add(node, sign, query.rule);
+                freshness.add(node, status, query.rule);
             }
         }
         freshness.sampled = freshness.sampled.max(oldest);
@@ -220,9 +220,9 @@ impl Querier {
         let of_nodes = sources.keys().filter(|source| source.node.is_some());
         for counter in of_nodes.map(|source| &source.counter).collect::<BTreeSet<_>>() {
             for node in nodes {
-                let sign = self.step(|state| freshness_of_reading(state, counter, node, query.at))?;
-                if let Some(sign) = sign.filter(|sign| counts_failures || sign.measured().is_some()) {
-                    freshness.add(node, sign, query.rule);
+                let status = self.step(|state| freshness_of_reading(state, counter, node, query.at))?;
+                if let Some(status) = status.filter(|status| counts_failures || status.measured().is_some()) {
+                    freshness.add(node, status, query.rule);
                 }
             }
         }
@@ -283,23 +283,28 @@ fn whole_metric(input: &Input) -> Vec<Matcher> {
 }
 
 /// The result of the last reading of a counter on a node. `None` if no peer has tried.
-fn freshness_of_reading(state: &State, counter: &Name, node: &Name, at: Timestamp) -> Option<Sign> {
+fn freshness_of_reading(state: &State, counter: &Name, node: &Name, at: Timestamp) -> Option<DataStatus> {
     let (_, check) = state.checks_of(node).find(|(of, _)| *of == counter)?;
     if check.failure.is_none() {
-        last_reading(state, counter, node.as_str(), at).map(Sign::Measured)
+        last_reading(state, counter, node.as_str(), at).map(DataStatus::Measured)
     } else if check.failures_in_row == 0 {
         // The result is unknown: only a part of the output was invalid, and the series may have been in that part.
         None
     } else if state.has_unreachable_check(node) {
-        Some(Sign::Silent)
+        Some(DataStatus::Silent)
     } else {
-        Some(Sign::Stopped(check.last))
+        Some(DataStatus::Stopped(check.last))
     }
 }
 
 /// Decides whether a host was measured if no host has any metric of the expression. Unless the expression names a counter, any counter
 /// that reads an application could be the source, so all of them must agree.
-fn freshness_without_series(state: &State, inputs: &Inputs, node: &Name, at: Timestamp) -> Option<Sign> {
+fn freshness_without_series(
+    state: &State,
+    inputs: &Inputs,
+    node: &Name,
+    at: Timestamp,
+) -> Option<DataStatus> {
     let host = state.node(node)?;
     let mut of_counters = Vec::new();
     for (name, counter) in state.counters_of(&host.cluster) {
@@ -321,17 +326,17 @@ fn freshness_without_series(state: &State, inputs: &Inputs, node: &Name, at: Tim
             of_counters.push(freshness_of_reading(state, name, node, at));
         }
     }
-    let of_counters: Vec<Sign> = of_counters.into_iter().collect::<Option<_>>()?;
-    let good = of_counters.iter().filter(|sign| sign.measured().is_some()).count();
+    let of_counters: Vec<DataStatus> = of_counters.into_iter().collect::<Option<_>>()?;
+    let good = of_counters.iter().filter(|status| status.measured().is_some()).count();
     if good > 0 && good < of_counters.len() {
         return None;
     }
-    of_counters.into_iter().reduce(Sign::weaker)
+    of_counters.into_iter().reduce(DataStatus::weaker)
 }
 
 /// Moves the time of a measurement back by `LOG_LAG`, so that a reading from just before the end of a step does not appear to follow it.
-fn on_clock_of_log(sign: Sign) -> Sign {
-    sign.measured().map_or(sign, |at| Sign::Measured(at - LOG_LAG))
+fn on_clock_of_log(status: DataStatus) -> DataStatus {
+    status.measured().map_or(status, |at| DataStatus::Measured(at - LOG_LAG))
 }
 
 /// Combines the statuses of the series of one source. Returns `None` if these series are not expected any more.
@@ -340,7 +345,7 @@ fn freshness_of_source(
     Source { counter: name, place, .. }: &Source,
     series: &[SeriesId],
     query: &FreshnessQuery<'_>,
-) -> Option<Sign> {
+) -> Option<DataStatus> {
     let at = query.at;
     let counter = state.counter(name)?;
     if state.former_node(place).is_some() {
@@ -357,10 +362,10 @@ fn freshness_of_source(
         is_current.then_some(last)
     });
     if let Some(oldest) = current_samples.min() {
-        return Some(Sign::Measured(seen_by(at, oldest, counter.interval)));
+        return Some(DataStatus::Measured(seen_by(at, oldest, counter.interval)));
     }
     if series.iter().all(|id| status(*id, Coverage::Insufficient) == Measurement::Ended) {
-        return last_reading(state, name, place, at).map(Sign::Measured);
+        return last_reading(state, name, place, at).map(DataStatus::Measured);
     }
     // The source was not measured. It has stopped if its readings keep failing although the host answers.
     // A strict step waits only until a second reading has had time to arrive, because the balancers need time too.
@@ -371,12 +376,12 @@ fn freshness_of_source(
     };
     let since = at - max_silence;
     let last = series.iter().filter_map(|id| Some(Timestamp(store.latest(*id)?.0))).max()?;
-    let Ok(node) = Name::new(place) else { return Some(Sign::Silent) };
+    let Ok(node) = Name::new(place) else { return Some(DataStatus::Silent) };
     // A source counts as stopped only if its reading has failed. Otherwise it is possible that no peer has tried to read it.
     let has_failed =
         state.checks_of(&node).find(|(of, _)| *of == name).is_none_or(|(_, check)| check.failure.is_some());
     let has_stopped = last <= since && has_failed && !state.has_unreachable_check(&node);
-    Some(if has_stopped { Sign::Stopped(since) } else { Sign::Silent })
+    Some(if has_stopped { DataStatus::Stopped(since) } else { DataStatus::Silent })
 }
 
 fn last_reading(state: &State, counter: &Name, place: &str, at: Timestamp) -> Option<Timestamp> {

@@ -7,7 +7,7 @@ use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
 use rscaler_command::{Change, Command, Expect};
 use rscaler_model::{Kind, Name};
-use rscaler_observe::troubles::objects::{follow_state, withhold_reasons};
+use rscaler_observe::issues::objects::{follow_state, withhold_reasons};
 use rscaler_state::State;
 use rscaler_types::{AcceptMissing, FollowState, Problem};
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rscaler_access::Access;
 use rscaler_command::Command;
 use rscaler_model::{Name, RunId};
-use rscaler_planners::troubles::wording;
+use rscaler_planners::issues::wording;
 use rscaler_state::State;
 use rscaler_state::ownership::{self, UNKNOWN_RUN};
 use rscaler_types::{Machine, Reclaim, Reclaimed};

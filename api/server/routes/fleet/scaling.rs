@@ -8,7 +8,7 @@ use rscaler_decide::scale;
 use rscaler_handle::Handle;
 use rscaler_model::{Arguments, Cause, Kind, Name, OnFailure, Scope, Target};
 use rscaler_planners::clusters::ReasonKind;
-use rscaler_planners::troubles::finders::scaling::Cluster;
+use rscaler_planners::issues::finders::scaling::Cluster;
 use rscaler_state::{ClusterSize, Release, State};
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
@@ -212,7 +212,7 @@ fn waiting(state: &State, node: &Name, machine: &rscaler_model::Machine) -> Opti
 }
 
 fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
-    let observed = rscaler_observe::troubles::scaling::observe(state, cluster);
+    let observed = rscaler_observe::issues::scaling::observe(state, cluster);
     let mut shown = size_and_rules(state, &observed)?;
     shown.warnings = scaling_notes::warnings(state, &observed);
     // Skip reasons that need a person, because the warnings already include them.
@@ -358,7 +358,7 @@ mod tests {
 
     use rscaler_command::plans::Plan;
     use rscaler_command::{Command, PolicyReadings};
-    use rscaler_model::{Cluster, Purpose, Sign, Spec};
+    use rscaler_model::{Cluster, DataStatus, Purpose, Spec};
     use rscaler_state::testing::{Driver, name};
     use serde_json::json;
 
@@ -379,14 +379,14 @@ mod tests {
         let at = driver.state.clock().wall;
         let hosts = [Some(name("a")), Some(name("b"))];
         let values = hosts.iter().map(|host| (host.clone(), vec![0.0])).collect();
-        let signs = hosts.iter().map(|host| (host.clone(), Sign::Measured(at))).collect();
+        let data_statuses = hosts.iter().map(|host| (host.clone(), DataStatus::Measured(at))).collect();
         let readings = PolicyReadings {
             cluster: web.clone(),
             version: driver.state.expressions_of(&web).unwrap().version,
             at,
             results: [(Purpose::Unhealthy, Ok(values))].into(),
             unmatched: BTreeMap::new(),
-            signs: [(Purpose::Unhealthy, signs)].into(),
+            data_statuses: [(Purpose::Unhealthy, data_statuses)].into(),
         };
         driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();
         let changes = rscaler_observe::clusters::plan(&driver.state);

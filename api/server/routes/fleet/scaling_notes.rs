@@ -4,27 +4,27 @@ use rscaler_model::{
     Arguments, Cause, MachineStage, MachineStep, Name, Run, RunState, RunStep, ScalingPolicy, ScalingRule,
     SourceKind, Target,
 };
-use rscaler_planners::troubles::finders::scaling::{self, Cluster};
-use rscaler_planners::troubles::wording::{self, Audience};
-use rscaler_planners::troubles::{self, Hosts};
+use rscaler_planners::issues::finders::scaling::{self, Cluster};
+use rscaler_planners::issues::wording::{self, Audience};
+use rscaler_planners::issues::{self, Hosts};
 use rscaler_state::{State, release_reuse};
 
-/// The troubles of a cluster, without those that the explanation of its size already has.
+/// The issues of a cluster, without those that the explanation of its size already has.
 pub(super) fn warnings(state: &State, cluster: &Cluster) -> Vec<String> {
-    use troubles::Cause::{AtMaximum, LaunchFails, RuleAwaitsData, RuleWithoutData};
+    use issues::Cause::{AtMaximum, LaunchFails, RuleAwaitsData, RuleWithoutData};
     let mut found = scaling::find(cluster);
-    found.retain(|trouble| match trouble.cause {
+    found.retain(|issue| match issue.cause {
         AtMaximum { .. } | LaunchFails { .. } | RuleAwaitsData { .. } => false,
         RuleWithoutData { .. } => cluster.is_warm(),
         _ => true,
     });
-    if let Some(cause) = rscaler_observe::troubles::objects::restore_wait(state, &cluster.name) {
-        found.insert(0, troubles::Trouble::new(cause).in_cluster(&cluster.name));
+    if let Some(cause) = rscaler_observe::issues::objects::restore_wait(state, &cluster.name) {
+        found.insert(0, issues::Issue::new(cause).in_cluster(&cluster.name));
     }
     let disowned = Hosts::of(state.disowned_nodes_of(&cluster.name)).map(|hosts| wording::disowned(&hosts));
     disowned
         .into_iter()
-        .chain(found.iter().map(|trouble| wording::detail(trouble, Audience::Restricted)))
+        .chain(found.iter().map(|issue| wording::detail(issue, Audience::Restricted)))
         .collect()
 }
 

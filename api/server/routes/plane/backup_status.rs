@@ -1,14 +1,14 @@
-//! The state of the backups, with their troubles.
+//! The state of the backups, with their issues.
 
 use rscaler_age::Recipient;
-use rscaler_planners::troubles::Trouble;
-use rscaler_planners::troubles::finders::backups::{self, BackupPlan};
-use rscaler_planners::troubles::wording::{self, Audience};
+use rscaler_planners::issues::Issue;
+use rscaler_planners::issues::finders::backups::{self, BackupPlan};
+use rscaler_planners::issues::wording::{self, Audience};
 use rscaler_state::{GoodBackup, State};
 use rscaler_types::{BackupPlanState, BackupStatus, DiagnosisFinding, MadeBackup, RecoveryKeyState};
 
 pub(super) fn of(state: &State) -> BackupStatus {
-    let observed = rscaler_observe::troubles::backups::observe(state);
+    let observed = rscaler_observe::issues::backups::observe(state);
     let mut status = BackupStatus::default();
     status.last = observed.last.map(Into::into);
     status.paused = observed.is_paused;
@@ -36,13 +36,13 @@ fn of_plan(state: &State, plan: &BackupPlan) -> BackupPlanState {
     shown
 }
 
-fn finding(trouble: &Trouble) -> DiagnosisFinding {
+fn finding(issue: &Issue) -> DiagnosisFinding {
     DiagnosisFinding {
-        check: trouble.cause.check_name().to_string(),
-        status: trouble.cause.status(),
+        check: issue.cause.check_name().to_string(),
+        status: issue.cause.status(),
         peer: None,
-        message: wording::message(trouble, Audience::Global),
-        advice: Some(wording::advice(trouble)),
+        message: wording::message(issue, Audience::Global),
+        advice: Some(wording::advice(issue)),
     }
 }
 

@@ -136,7 +136,7 @@ fn release_of_deleted_job(state: &State, name: &Name, spec: &Spec) -> Option<Str
     if !job.is_release {
         return None;
     }
-    let (cluster, release) = state.shelved_releases(name).last()?;
+    let (cluster, release) = state.deleted_releases(name).last()?;
     Some(format!(
         "new hosts of cluster `{cluster}` get nothing of it until you run it. Only an undo of the deletion brings back the \
          release of run {}: see `rscaler history job {name}`",

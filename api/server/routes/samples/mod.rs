@@ -168,7 +168,7 @@ async fn list(request: Request) -> Answer {
                 scanned += 1;
                 last = Some((name.clone(), id.0));
                 let Some(key) = store.key(id) else { continue };
-                if !key.is_labelled() && (jvm.is_none() || jvm.as_deref() == key.jvm.as_deref()) {
+                if !key.is_labelled() && (jvm.is_none() || jvm.as_deref() == key.target_labels.as_deref()) {
                     found.push(info(state, key, id));
                 }
             }
@@ -187,7 +187,7 @@ fn info(state: &State, key: &SeriesKey, id: SeriesId) -> SeriesInfo {
     SeriesInfo {
         counter: key.counter.to_string(),
         node: key.node.to_string(),
-        jvm: key.jvm.as_deref().map(str::to_string),
+        jvm: key.target_labels.as_deref().map(str::to_string),
         instance: key.parts().instance_text().map(Into::into),
         unit: unit(state, &key.counter),
         last: state.series().latest(id),
@@ -371,8 +371,8 @@ fn points(state: &State, row: rscaler_series::Row, counter: &str, unit: &str) ->
     Some(SeriesPoints {
         counter: counter.to_string(),
         node: key.and_then(|key| key.parts().owner().node()).map(str::to_string),
-        jvm: key.and_then(|key| key.jvm.as_deref().map(str::to_string)),
-        instance: key.and_then(|key| key.instance.as_deref().map(str::to_string)),
+        jvm: key.and_then(|key| key.target_labels.as_deref().map(str::to_string)),
+        instance: key.and_then(|key| key.own_labels.as_deref().map(str::to_string)),
         unit: unit.to_string(),
         points: row.points,
         former,

@@ -181,8 +181,8 @@ impl PushedSample<'_> {
         KeyRef {
             counter: &self.counter,
             node: &self.node,
-            jvm: self.jvm.as_deref(),
-            instance: self.instance.as_deref(),
+            target_labels: self.jvm.as_deref(),
+            own_labels: self.instance.as_deref(),
         }
     }
 }

@@ -180,7 +180,11 @@ impl Writer<'_> {
             }
             let series = id.map(RowSeries::Known).unwrap_or_else(|| {
                 RowSeries::New(*new.entry(key).or_insert_with(|| {
-                    key_bytes += [key.jvm, key.instance].into_iter().flatten().map(str::len).sum::<usize>();
+                    key_bytes += [key.target_labels, key.own_labels]
+                        .into_iter()
+                        .flatten()
+                        .map(str::len)
+                        .sum::<usize>();
                     out.batch.keys.push(key.to_key());
                     out.batch.keys.len() as u32 - 1
                 }))
@@ -270,7 +274,7 @@ struct SeriesFinder<'a> {
 
 impl SeriesFinder<'_> {
     fn id(&mut self, key: KeyRef<'_>) -> Option<SeriesId> {
-        let Some((target, set)) = key.target().zip(key.instance) else { return self.store.id(key) };
+        let Some((target, set)) = key.target().zip(key.own_labels) else { return self.store.id(key) };
         let addresses = [key.counter, key.node, target].map(str::as_ptr);
         self.target.take_if(|(known, _)| *known != addresses);
         self.target.get_or_insert_with(|| (addresses, self.store.target_series(key))).1.id(set)

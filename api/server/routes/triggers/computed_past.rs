@@ -83,7 +83,12 @@ impl ComputedPast {
                 .map(|stay| (stay.place.as_str().into(), Arc::clone(stay.node.as_arc())))?,
         };
         let (_, jvm, instance) = results::key(node, &self.cluster, labels);
-        Some(SeriesKey { counter: Arc::clone(self.name.as_arc()), node: place, jvm, instance })
+        Some(SeriesKey {
+            counter: Arc::clone(self.name.as_arc()),
+            node: place,
+            target_labels: jvm,
+            own_labels: instance,
+        })
     }
 }
 

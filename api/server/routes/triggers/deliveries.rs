@@ -7,7 +7,7 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use rscaler_access::Access;
 use rscaler_types::ResourceRef;
-use rscaler_types::{DeliveryTrouble, List};
+use rscaler_types::{DeliveryIssue, List};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -19,34 +19,34 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .describe("An action is listed from its first failed attempt until it has delivered a message, and none waits for another attempt.")
         .pages()
-        .answers::<List<DeliveryTrouble>>(200, "One page of the list, sorted by name."),
+        .answers::<List<DeliveryIssue>>(200, "One page of the list, sorted by name."),
     ]
 }
 
 async fn list(request: Request) -> Answer {
     let caller = request.caller()?;
-    let troubles: Vec<DeliveryTrouble> = request.ctx.handle().read(|state| {
-        let seen = state.delivery_troubles().into_iter().filter_map(|(action, trouble)| {
-            let run = trouble
+    let issues: Vec<DeliveryIssue> = request.ctx.handle().read(|state| {
+        let seen = state.delivery_issues().into_iter().filter_map(|(action, issue)| {
+            let run = issue
                 .run
                 .filter(|run| caller.sees(state, &ResourceRef::Run(*run)) && state.run(*run).is_some());
             // The answer of a receiver may quote a message about a cluster that the caller may not see.
-            let reason = match trouble.run {
+            let reason = match issue.run {
                 Some(run) if !caller.sees(state, &ResourceRef::Run(run)) => {
                     "a message was not delivered".to_string()
                 }
-                _ => trouble.reason,
+                _ => issue.reason,
             };
-            let shown = DeliveryTrouble {
+            let shown = DeliveryIssue {
                 action: action.to_string(),
-                since: trouble.since.into(),
+                since: issue.since.into(),
                 reason,
                 run: run.map(|run| run.0),
-                waiting: trouble.waiting,
+                waiting: issue.waiting,
             };
             caller.sees(state, &ResourceRef::Object(Kind::Action, action)).then_some(shown)
         });
         seen.collect()
     });
-    reply::paged(request.query()?, troubles)
+    reply::paged(request.query()?, issues)
 }

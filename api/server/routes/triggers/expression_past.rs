@@ -101,8 +101,8 @@ fn show_firing(trigger: &Name, labels: &Labels, firing: &Firing, node: Option<Na
     let series = SeriesKey {
         counter: Arc::clone(trigger.as_arc()),
         node: alert.node.as_ref().map_or("", Name::as_str).into(),
-        jvm: None,
-        instance: Some(alert.own_labels()).filter(|labels| !labels.is_empty()).map(Into::into),
+        target_labels: None,
+        own_labels: Some(alert.own_labels()).filter(|labels| !labels.is_empty()).map(Into::into),
     };
     let evidence = Evidence { series, at: Timestamp(firing.at), value: Some(firing.value) };
     let recovered = firing.recovered.map(|at| Timestamp(at).into());

@@ -319,7 +319,7 @@ fn subject(report: SubjectReport) -> TriggerSubject {
     let series = report.series.as_ref();
     let (jvm, instance) = match (&report.subject, series) {
         (Subject::Place { jvm, instance, .. }, _) => (jvm.clone(), instance.clone()),
-        (_, Some(key)) => (key.jvm.clone(), key.instance.clone()),
+        (_, Some(key)) => (key.target_labels.clone(), key.own_labels.clone()),
         _ => (None, None),
     };
     TriggerSubject {

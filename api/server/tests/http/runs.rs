@@ -484,7 +484,8 @@ async fn checks_say_why_there_is_no_data_and_are_searched() {
     assert_eq!(search("line 2", false).await, 1);
 
     // Successful readings are reported only now and then, so the newest sample tells when the last one was.
-    let key = SeriesKey { counter: "load1".into(), node: "web01".into(), jvm: None, instance: None };
+    let key =
+        SeriesKey { counter: "load1".into(), node: "web01".into(), target_labels: None, own_labels: None };
     let at = fixture.handle.read(|state| state.clock().wall);
     let rows = vec![SampleRow { series: RowSeries::New(0), at: at.0, value: 1.0 }];
     let source = SampleSource::Collector { node: name("web01"), epoch };

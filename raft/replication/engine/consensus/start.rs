@@ -17,7 +17,7 @@ use tracing::{info, warn};
 
 use super::commit_notices::Forwarded;
 use super::engine::{Metrics, Raft, RaftEngine};
-use super::integrity::mend;
+use super::integrity::repair;
 use super::interface::IN_FLIGHT_KIB_MAX;
 use super::log::LogStore;
 use super::machine::Applier;
@@ -132,7 +132,7 @@ impl RaftEngine {
         consensus.spawn(forward::run(Arc::clone(&consensus), forwarded));
         consensus.spawn(reads::run(Arc::clone(&consensus), read_requests));
         consensus.spawn(membership::run(Arc::clone(&consensus)));
-        consensus.spawn(mend::run(Arc::clone(&consensus)));
+        consensus.spawn(repair::run(Arc::clone(&consensus)));
         Ok(consensus)
     }
 

@@ -119,7 +119,7 @@ impl Blocks {
     ///
     /// # Errors
     /// Like [`Blocks::put`].
-    pub async fn mend(&self, key: BlockKey, bytes: Arc<[u8]>) -> Result<bool, Error> {
+    pub async fn repair(&self, key: BlockKey, bytes: Arc<[u8]>) -> Result<bool, Error> {
         let blocks = self.clone();
         let checked = self.database.blocking(move || {
             let Some(info) = blocks.info(&key) else { return Ok(None) };

@@ -7,7 +7,7 @@ use crate::history::NewFact;
 use crate::scaling::readings::Values;
 use rscaler_command::PolicyReadings;
 use rscaler_model::health::HealthGate;
-use rscaler_model::{Actor, FactCause, FactType, Name, Purpose, ScalingFailure, Sign, Timestamp};
+use rscaler_model::{Actor, DataStatus, FactCause, FactType, Name, Purpose, ScalingFailure, Timestamp};
 
 /// What an evaluation of `unhealthy` says about a node.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -22,9 +22,9 @@ impl State {
     pub(super) fn judge_health(&mut self, readings: &PolicyReadings, results: &Values) {
         let cluster = &readings.cluster;
         let now = self.globals.clock.wall;
-        let health = |node: &Name| match readings.sign(Purpose::Unhealthy, Some(node)) {
+        let health = |node: &Name| match readings.data_status(Purpose::Unhealthy, Some(node)) {
             _ if results.contains_key(&Some(node.clone())) => Health::Bad,
-            Some(Sign::Measured(at)) => Health::Good(at),
+            Some(DataStatus::Measured(at)) => Health::Good(at),
             _ if self.has_rotation() && self.awaits_health(node) => Health::Unknown,
             _ => Health::Good(now),
         };
@@ -46,7 +46,7 @@ impl State {
             if acts {
                 // Without any series, no reading could bring it back.
                 let is_lost = has_witness
-                    && readings.sign(Purpose::Unhealthy, Some(&node)).is_some()
+                    && readings.data_status(Purpose::Unhealthy, Some(&node)).is_some()
                     && self.silence_of(&node).is_some_and(|long| long >= patience);
                 self.settle_health_gate(&node, health, is_lost, warm_up.max(patience));
             }

@@ -78,9 +78,9 @@ fn a_found_machine_serves_if_only_the_login_fails_but_not_if_its_application_doe
         driver.apply(Command::Resume).unwrap();
         for _ in 0..35 {
             read_with(&mut driver, Purpose::Unhealthy, &[], |host, now| match host {
-                "web-2" if is_login => Sign::Silent,
-                "web-2" => Sign::Stopped(now),
-                _ => Sign::Measured(now),
+                "web-2" if is_login => DataStatus::Silent,
+                "web-2" => DataStatus::Stopped(now),
+                _ => DataStatus::Measured(now),
             });
         }
         assert_eq!(driver.state.is_in_service(&name("web-2")), is_login);

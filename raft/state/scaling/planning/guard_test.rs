@@ -27,7 +27,7 @@ fn rule_of(driver: &Driver, host: &str) -> Rule {
 fn evaluate_without(driver: &mut Driver, unread: &[&str], failing: &[&str]) {
     let results = Vec::from_iter(failing.iter().map(|host| (*host, 0.0)));
     read_with(driver, Purpose::Unhealthy, &results, |host, now| {
-        if unread.contains(&host) { Sign::Silent } else { Sign::Measured(now) }
+        if unread.contains(&host) { DataStatus::Silent } else { DataStatus::Measured(now) }
     });
 }
 

@@ -103,7 +103,7 @@ fn readings_of(state: &State, cluster: &Name, host: &Host, all: Option<&PolicyRe
         && let Some(Ok(results)) = all.results.get(&Purpose::Unhealthy)
     {
         readings.is_named = results.contains_key(&Some(name.clone()));
-        readings.sign = all.sign(Purpose::Unhealthy, Some(name));
+        readings.data_status = all.data_status(Purpose::Unhealthy, Some(name));
     }
     readings.is_silent = verdict::has_failing_reading(state, name) && state.is_silent(name);
     readings.application_answers = readings.is_silent && state.application_answers(name);

@@ -49,7 +49,7 @@ fn checked(policy: &mut ScalingPolicy, unhealthy_for: u64) {
 
 pub(super) fn fail_reading(driver: &mut Driver, unreadable: &str) {
     read_with(driver, Purpose::Unhealthy, &[], |host, now| {
-        if host == unreadable { Sign::Stopped(now) } else { Sign::Measured(now) }
+        if host == unreadable { DataStatus::Stopped(now) } else { DataStatus::Measured(now) }
     });
 }
 
@@ -76,7 +76,7 @@ fn a_new_host_whose_reading_fails_never_serves() {
     work(&mut driver, "nothing");
     for _ in 0..9 {
         read_with(&mut driver, Purpose::Unhealthy, &[], |host, now| {
-            if host == "web-1" { Sign::Measured(now) } else { Sign::Stopped(now) }
+            if host == "web-1" { DataStatus::Measured(now) } else { DataStatus::Stopped(now) }
         });
         assert_eq!(members(&driver), ["web-1"]);
     }
@@ -96,7 +96,7 @@ fn a_leaving_machine_that_never_started_needs_no_sample_that_shows_it_idle() {
     work(&mut driver, "nothing");
     run_by_hand(&mut driver, "drop").unwrap();
     assert_eq!(work(&mut driver, "nothing"), ["web-2: take the node out of service"]);
-    read_with(&mut driver, Purpose::Unhealthy, &[], |_, now| Sign::Stopped(now));
+    read_with(&mut driver, Purpose::Unhealthy, &[], |_, now| DataStatus::Stopped(now));
     assert_eq!(work(&mut driver, "nothing"), ["web-2: delete the node and its machine"]);
 }
 
@@ -158,7 +158,7 @@ fn a_cluster_is_degraded_if_most_of_its_hosts_are_unreadable() {
     fail_reading(&mut driver, "web-1");
     assert!(!reasons(&driver).into_iter().any(ReasonKind::is_degraded));
     read_with(&mut driver, Purpose::Unhealthy, &[], |host, now| {
-        if host == "web-3" { Sign::Measured(now) } else { Sign::Stopped(now) }
+        if host == "web-3" { DataStatus::Measured(now) } else { DataStatus::Stopped(now) }
     });
     assert!(reasons(&driver).into_iter().any(ReasonKind::is_degraded));
 }
@@ -177,8 +177,8 @@ fn a_machine_whose_reading_has_just_begun_to_fail_leaves_first() {
     let mut driver = proven(3, 60);
     let mut readings = driver.state.fresh_readings(&name("web")).unwrap().clone();
     driver.pass(1000);
-    // The querier sends no signs of healthy hosts.
-    readings.signs.clear();
+    // The querier sends no data status of healthy hosts.
+    readings.data_statuses.clear();
     readings.at = driver.state.clock().wall;
     driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();
     check(&mut driver, "web-2", Some(FailureKind::Exit));
@@ -199,7 +199,7 @@ fn a_pass_from_before_its_failing_reading_does_not_save_a_machine() {
 fn a_machine_that_begins_to_fail_does_not_leave_for_an_unreadable_one() {
     let mut driver = proven(2, 60);
     read_with(&mut driver, Purpose::Unhealthy, &[("web-1", 0.0)], |host, now| {
-        if host == "web-1" { Sign::Measured(now) } else { Sign::Stopped(now) }
+        if host == "web-1" { DataStatus::Measured(now) } else { DataStatus::Stopped(now) }
     });
     set_desired(&mut driver, 1);
     assert_eq!(members(&driver), ["web-1", "web-2"]);

@@ -19,7 +19,7 @@ pub(super) fn rules(level: u16) -> &'static Rules {
     }
 }
 
-/// `apply` looks for troubles, and only the name distinguishes a window from a cordon or a drain.
+/// `apply` looks for issues, and only the name distinguishes a window from a cordon or a drain.
 /// Nothing pauses the `for` of an expression, and an incident keeps nothing of its trigger.
 const BEFORE_PLANS: Rules = Rules {
     criterion_to_keep: |_, _| None,

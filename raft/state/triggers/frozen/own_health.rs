@@ -1,4 +1,4 @@
-//! The troubles below [`level::PLANS`]: `apply` finds those of six built-in triggers, and peers report the other nine as
+//! The issues below [`level::PLANS`]: `apply` finds those of six built-in triggers, and peers report the other nine as
 //! evaluations. Old logs replay through this code, so its behaviour must never change.
 
 use std::collections::BTreeMap;
@@ -19,10 +19,10 @@ const HOUR: Duration = Duration::from_secs(3600);
 /// A receiver that has taken nothing for this long counts as down, although its message is still tried.
 const REFUSED_MAX: Duration = Duration::from_secs(300);
 /// The most alerts of each built-in trigger.
-const TROUBLES_MAX: usize = Evaluation::ROWS_MAX;
+const ISSUES_MAX: usize = Evaluation::ROWS_MAX;
 
 /// One thing that is wrong.
-struct Trouble {
+struct Issue {
     labels: Vec<(&'static str, String)>,
     summary: String,
 }
@@ -30,7 +30,7 @@ struct Trouble {
 struct Check {
     name: &'static str,
     severity: &'static str,
-    find: fn(&State) -> Vec<Trouble>,
+    find: fn(&State) -> Vec<Issue>,
 }
 
 const CHECKS: [Check; 6] = [
@@ -53,15 +53,15 @@ impl State {
         }
         for check in &CHECKS {
             if let Some(name) = Name::new(check.name).ok().filter(|name| self.is_built_in(name)) {
-                self.take_troubles(&name, check);
+                self.take_issues(&name, check);
             }
         }
     }
 
-    fn take_troubles(&mut self, name: &Name, check: &Check) {
+    fn take_issues(&mut self, name: &Name, check: &Check) {
         let now = self.globals.clock.wall;
-        let troubles = (check.find)(self).into_iter().take(TROUBLES_MAX);
-        let mut present: BTreeMap<u64, Arc<Alert>> = troubles.map(|it| alert(check, it)).collect();
+        let issues = (check.find)(self).into_iter().take(ISSUES_MAX);
+        let mut present: BTreeMap<u64, Arc<Alert>> = issues.map(|it| alert(check, it)).collect();
         if !present.is_empty() {
             self.watch_built_in(name, now);
         }
@@ -94,7 +94,7 @@ impl State {
     }
 }
 
-fn alert(check: &Check, Trouble { labels, summary }: Trouble) -> (u64, Arc<Alert>) {
+fn alert(check: &Check, Issue { labels, summary }: Issue) -> (u64, Arc<Alert>) {
     let own = [(ALERT_NAME, check.name.to_string()), ("severity", check.severity.to_string())];
     let labels: BTreeMap<_, _> =
         labels.into_iter().chain(own).map(|(name, it)| (name.to_string(), it)).collect();
@@ -105,14 +105,14 @@ fn alert(check: &Check, Trouble { labels, summary }: Trouble) -> (u64, Arc<Alert
     (id, Arc::new(alert))
 }
 
-fn failing_rules(state: &State) -> Vec<Trouble> {
+fn failing_rules(state: &State) -> Vec<Issue> {
     let of_rules = state.triggers.rules.iter().filter_map(|((kind, name), progress)| {
         let RuleHealth::Failed(why) = &progress.health else { return None };
         let summary = match kind {
             Kind::Trigger => format!("trigger {name} finds no alerts, because its expression fails: {why}"),
             _ => format!("counter {name} records nothing, because its expression fails: {why}"),
         };
-        Some(Trouble { labels: vec![(kind.as_str(), name.to_string())], summary })
+        Some(Issue { labels: vec![(kind.as_str(), name.to_string())], summary })
     });
     let of_queries = state.cluster_reading_failures().filter_map(|(counter, cluster, why)| {
         let is_query = matches!(state.counter(counter)?.source, CounterSource::Query(_));
@@ -122,55 +122,55 @@ fn failing_rules(state: &State) -> Vec<Trouble> {
         let summary =
             format!("trigger {trigger} may miss alerts, because counter {counter} has trouble: {why}");
         let labels = vec![("counter", counter.to_string()), (TRIGGER_LABEL, trigger.to_string())];
-        is_query.then_some(Trouble { labels, summary })
+        is_query.then_some(Issue { labels, summary })
     });
-    of_rules.chain(of_queries).take(TROUBLES_MAX).collect()
+    of_rules.chain(of_queries).take(ISSUES_MAX).collect()
 }
 
-fn failing_receivers(state: &State) -> Vec<Trouble> {
+fn failing_receivers(state: &State) -> Vec<Issue> {
     let failing = state.refusals().filter(|(_, refusal)| {
         let has_given_up =
             refusal.run.and_then(|run| state.run(run)).is_some_and(|it| it.state == RunState::Failed);
         has_given_up || state.globals.clock.wall.since(refusal.since) >= REFUSED_MAX
     });
-    let trouble = |name: &Name, reason: &str| Trouble {
+    let issue = |name: &Name, reason: &str| Issue {
         labels: vec![(RECEIVER_LABEL, name.to_string())],
         summary: format!(
             "messages to {name} don't get through: {reason}. Try it with `rscaler actions test {name}`"
         ),
     };
-    failing.map(|(name, refusal)| trouble(name, &refusal.reason)).collect()
+    failing.map(|(name, refusal)| issue(name, &refusal.reason)).collect()
 }
 
-fn lost_peers(state: &State) -> Vec<Trouble> {
+fn lost_peers(state: &State) -> Vec<Issue> {
     let lost = state.peers().filter(|(id, _)| state.session(*id).is_none() && !state.is_drained(*id));
     let working = state.sessions().count();
     let all = state.peers().count();
-    let trouble = |name: &String| Trouble {
+    let issue = |name: &String| Issue {
         labels: vec![("peer", name.clone())],
         summary: format!(
             "peer {name} does not answer; {working} of {all} peers work. Without a majority, nothing is watched"
         ),
     };
-    lost.map(|(_, peer)| trouble(&peer.name)).collect()
+    lost.map(|(_, peer)| issue(&peer.name)).collect()
 }
 
 /// A peer repeats its report each day.
-fn filling_disks(state: &State) -> Vec<Trouble> {
+fn filling_disks(state: &State) -> Vec<Issue> {
     let now = state.globals.clock.wall;
-    let trouble = |(peer, times): (&PeerId, &Arc<(_, Timestamp)>)| {
+    let issue = |(peer, times): (&PeerId, &Arc<(_, Timestamp)>)| {
         let (reported, full) = **times;
         let name = &state.peer(*peer).filter(|_| now.since(reported) < DAY + HOUR)?.name;
         let left = in_words(full.since(now));
         let summary = format!(
             "the disk of peer {name} will be full in about {left}: enlarge it, or lower `keep_bytes`"
         );
-        Some(Trouble { labels: vec![("peer", name.clone())], summary })
+        Some(Issue { labels: vec![("peer", name.clone())], summary })
     };
-    state.triggers.filling_disks.iter().filter_map(trouble).collect()
+    state.triggers.filling_disks.iter().filter_map(issue).collect()
 }
 
-fn old_backups(state: &State) -> Vec<Trouble> {
+fn old_backups(state: &State) -> Vec<Issue> {
     let now = state.globals.clock.wall;
     let of_plan = |(name, plan): (&Name, &rscaler_model::BackupPlan)| {
         let progress = state.backup_progress(name);
@@ -183,19 +183,19 @@ fn old_backups(state: &State) -> Vec<Trouble> {
             None if age > usual + HOUR * 2 => format!("plan {name} has made no backup for {}", in_words(age)),
             None => return None,
         };
-        Some(Trouble { labels: vec![("plan", name.to_string())], summary })
+        Some(Issue { labels: vec![("plan", name.to_string())], summary })
     };
     let age =
         state.last_backup().map(|last| now.since(last)).filter(|_| state.backup_plans().next().is_none());
-    let by_hand = age.filter(|age| *age > DAY * 8).map(|age| Trouble {
+    let by_hand = age.filter(|age| *age > DAY * 8).map(|age| Issue {
         labels: Vec::new(),
         summary: format!("the last backup is {} old, and none is planned", in_words(age)),
     });
     state.backup_plans().filter_map(of_plan).chain(by_hand).collect()
 }
 
-fn failing_scaling(state: &State) -> Vec<Trouble> {
-    let trouble = |cluster: &Name| {
+fn failing_scaling(state: &State) -> Vec<Issue> {
+    let issue = |cluster: &Name| {
         let scaling = state.scaling(cluster)?;
         let is_short = state.size_of(cluster).staying() < scaling.desired || scaling.failures > 1;
         let summary = if let Some(failure) = scaling.failure.as_ref().filter(|_| is_short) {
@@ -206,8 +206,8 @@ fn failing_scaling(state: &State) -> Vec<Trouble> {
             let blind = inputs.into_iter().find(|input| input.want == Want::NoData)?;
             format!("cluster {cluster} does not follow its load, because a rule has no data: {}", blind.rule)
         };
-        Some(Trouble { labels: vec![("cluster", cluster.to_string())], summary })
+        Some(Issue { labels: vec![("cluster", cluster.to_string())], summary })
     };
     let policies = state.objects_of(Kind::ScalingPolicy).filter_map(|(name, _)| state.scaling_policy(name));
-    policies.filter(|policy| !policy.dry_run).filter_map(|policy| trouble(&policy.cluster)).collect()
+    policies.filter(|policy| !policy.dry_run).filter_map(|policy| issue(&policy.cluster)).collect()
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rscaler_client::{Client, Error, ITEMS_MAX};
-use rscaler_types::{DiagnosisFinding as Finding, Kind, Trouble};
+use rscaler_types::{DiagnosisFinding as Finding, Issue, Kind};
 use serde_json::Value;
 
 use super::peers::Abilities;
@@ -20,7 +20,7 @@ pub(super) async fn check(client: &Client, abilities: Abilities) -> Vec<Finding>
             .into();
     }
     let results = [
-        ("checks", check_troubles(client).await),
+        ("checks", check_issues(client).await),
         ("java", check_need_for_java(client, abilities).await),
         ("python", check_need_for_python(client, abilities).await),
         ("backups", check_backups(client).await),
@@ -29,28 +29,28 @@ pub(super) async fn check(client: &Client, abilities: Abilities) -> Vec<Finding>
     found.concat()
 }
 
-/// Whether the checks of the peers have already found a trouble.
-fn is_in_diagnosis(trouble: &Trouble) -> bool {
-    trouble.peer.is_some() && trouble.check != "checks" && trouble.cause != "cut-off"
+/// Whether the checks of the peers have already found an issue.
+fn is_in_diagnosis(issue: &Issue) -> bool {
+    issue.peer.is_some() && issue.check != "checks" && issue.cause != "cut-off"
 }
 
-/// Turns the control plane's troubles into findings, except those that the peers' own diagnoses have already reported.
-async fn check_troubles(client: &Client) -> Result<Vec<Finding>, Error> {
-    let mut troubles = rscaler_cli::plane::troubles::read(client).await?;
-    troubles.retain(|trouble| !is_in_diagnosis(trouble));
-    merge_unwatched(&mut troubles);
+/// Turns the control plane's issues into findings, except those that the peers' own diagnoses have already reported.
+async fn check_issues(client: &Client) -> Result<Vec<Finding>, Error> {
+    let mut issues = rscaler_cli::plane::issues::read(client).await?;
+    issues.retain(|issue| !is_in_diagnosis(issue));
+    merge_unwatched(&mut issues);
     let mut findings = Vec::new();
-    let mut failed_readings: BTreeMap<&str, Vec<&Trouble>> = BTreeMap::new();
-    for trouble in &troubles {
-        let is_failed_reading = trouble.check == "checks" && trouble.cluster.is_some();
+    let mut failed_readings: BTreeMap<&str, Vec<&Issue>> = BTreeMap::new();
+    for issue in &issues {
+        let is_failed_reading = issue.check == "checks" && issue.cluster.is_some();
         if is_failed_reading {
-            failed_readings.entry(&trouble.cause).or_default().push(trouble);
+            failed_readings.entry(&issue.cause).or_default().push(issue);
         } else {
-            findings.push(finding_of(trouble));
+            findings.push(finding_of(issue));
         }
     }
-    for (cause, troubles) in failed_readings {
-        findings.push(summary_of_failed_readings(cause, &troubles));
+    for (cause, issues) in failed_readings {
+        findings.push(summary_of_failed_readings(cause, &issues));
     }
     let ok_messages = [
         ("triggers", "every monitored cluster has triggers, and their expressions work"),
@@ -64,35 +64,35 @@ async fn check_troubles(client: &Client) -> Result<Vec<Finding>, Error> {
     Ok(findings)
 }
 
-/// Replaces the troubles of all clusters that no trigger watches by one that names these clusters.
-fn merge_unwatched(troubles: &mut Vec<Trouble>) {
-    let unwatched: Vec<Trouble> = troubles.extract_if(.., |trouble| trouble.cause == "unwatched").collect();
+/// Replaces the issues of all clusters that no trigger watches by one that names these clusters.
+fn merge_unwatched(issues: &mut Vec<Issue>) {
+    let unwatched: Vec<Issue> = issues.extract_if(.., |issue| issue.cause == "unwatched").collect();
     let clusters: Vec<String> =
-        unwatched.iter().filter_map(|trouble| Some(trouble.cluster.as_ref()?.to_string())).collect();
+        unwatched.iter().filter_map(|issue| Some(issue.cluster.as_ref()?.to_string())).collect();
     let message = format!("no trigger watches these clusters: {}", some_of(&clusters));
-    troubles.extend(unwatched.into_iter().next().map(|first| Trouble { message, ..first }));
+    issues.extend(unwatched.into_iter().next().map(|first| Issue { message, ..first }));
 }
 
-fn finding_of(trouble: &Trouble) -> Finding {
+fn finding_of(issue: &Issue) -> Finding {
     Finding {
-        check: trouble.check.clone(),
-        status: trouble.status,
+        check: issue.check.clone(),
+        status: issue.status,
         peer: None,
-        message: trouble.message.clone(),
-        advice: Some(trouble.advice.clone()).filter(|advice| !advice.is_empty()),
+        message: issue.message.clone(),
+        advice: Some(issue.advice.clone()).filter(|advice| !advice.is_empty()),
     }
 }
 
-/// Summarizes the failed readings that have the same cause. `troubles` must not be empty: the first one serves as the example.
-fn summary_of_failed_readings(cause: &str, troubles: &[&Trouble]) -> Finding {
-    let example = troubles[0];
+/// Summarizes the failed readings that have the same cause. `issues` must not be empty: the first one serves as the example.
+fn summary_of_failed_readings(cause: &str, issues: &[&Issue]) -> Finding {
+    let example = issues[0];
     let how = if cause == "cluster" { "for a cluster".to_string() } else { format!("({cause})") };
     let reason = shortened(&example.message, REASON_CHARS_MAX);
-    let message = format!("{} failing {how}, such as {reason}", troubles.len());
+    let message = format!("{} failing {how}, such as {reason}", issues.len());
     Finding::warning("checks", message, &example.advice)
 }
 
-/// Reports when the last backup was made. Problems with backups are reported by `check_troubles` instead.
+/// Reports when the last backup was made. Problems with backups are reported by `check_issues` instead.
 async fn check_backups(client: &Client) -> Result<Vec<Finding>, Error> {
     let status = match client.backup_status().await {
         Err(error) if error.status() == Some(404) => {
@@ -163,12 +163,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_list_of_troubles_knows_that_a_peer_is_cut_off() {
+    fn only_the_list_of_issues_knows_that_a_peer_is_cut_off() {
         let found = ["peers", "cut-off"].map(|cause| {
-            let trouble = json!({
+            let issue = json!({
                 "check": "peers", "status": "warning", "message": "", "advice": "", "peer": "p1", "cause": cause,
             });
-            is_in_diagnosis(&serde_json::from_value::<Trouble>(trouble).unwrap())
+            is_in_diagnosis(&serde_json::from_value::<Issue>(issue).unwrap())
         });
         assert_eq!(found, [true, false]);
     }

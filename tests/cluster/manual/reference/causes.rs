@@ -6,7 +6,7 @@ use syn::{Attribute, FieldsNamed, Ident, LitStr, Token};
 
 use super::source;
 
-pub(super) const FILE: &str = "api/planning/planners/troubles/cause.rs";
+pub(super) const FILE: &str = "api/planning/planners/issues/cause.rs";
 
 /// A row of the macro `causes!`.
 pub(super) struct Cause {

@@ -88,7 +88,7 @@ fn in_new_cluster(state: &State, name: &Name, node: &Node) -> Option<String> {
 /// Warns if a release of a restored job needs an object that no longer exists. While the job was deleted, nothing prevented the deletion of
 /// such objects.
 fn incomplete_release(state: &State, job: &Name, returning: &BTreeSet<(Kind, &Name)>) -> Option<String> {
-    let mut needs = state.shelved_releases(job).flat_map(|(_, release)| release.needs());
+    let mut needs = state.deleted_releases(job).flat_map(|(_, release)| release.needs());
     let (kind, name) = needs
         .find(|(kind, name)| state.object(*kind, name).is_none() && !returning.contains(&(*kind, name)))?;
     Some(format!("gets its release back, but that fails on new hosts until there is a {kind} `{name}` again"))

@@ -120,7 +120,12 @@ impl Pushed {
                 }
             }
             let instance = Some(&self.instances[instance.clone()]).filter(|instance| !instance.is_empty());
-            keys.push(KeyRef { counter: counter.as_str(), node: node.as_str(), jvm: None, instance });
+            keys.push(KeyRef {
+                counter: counter.as_str(),
+                node: node.as_str(),
+                target_labels: None,
+                own_labels: instance,
+            });
         }
     }
 }

@@ -153,8 +153,8 @@ async fn a_probed_certificate_ends_soon(fixture: &Fixture) {
     let key = SeriesKey {
         counter: "shop".into(),
         node: "~web".into(),
-        jvm: Some(target.into()),
-        instance: Some(metric.into()),
+        target_labels: Some(target.into()),
+        own_labels: Some(metric.into()),
     };
     let row = SampleRow { series: RowSeries::New(0), at: now(fixture).0, value: 0.5 };
     let batch = SampleBatch { source: SampleSource::Push, keys: vec![key], rows: vec![row] };

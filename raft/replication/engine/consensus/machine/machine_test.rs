@@ -419,8 +419,8 @@ fn sampled(from: u64, batches: u64) -> Vec<Entry> {
         .map(|n| SeriesKey {
             counter: "load".into(),
             node: "n".into(),
-            jvm: None,
-            instance: Some(format!("i{n}").into()),
+            target_labels: None,
+            own_labels: Some(format!("i{n}").into()),
         })
         .collect();
     let setup = |index| {
