@@ -61,7 +61,7 @@ impl<Of: DeserializeOwned + ToSchema, Rest: DeserializeOwned + ToSchema> Typed<O
 }
 
 /// Removes known fields that are empty: those that are `null`, and the fields of other types that are `false`, `[]` or
-/// `{}`. Older releases printed documents with such fields, for example a pause with `sudo: false`.
+/// `{}`. Generated clients send such fields, for example a pause with `sudo: false`.
 fn remove_empty<Of: ToSchema>(name: &str, fields: &mut Map<String, Value>) {
     if !fields.values().any(is_empty) {
         return;

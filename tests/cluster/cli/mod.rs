@@ -476,3 +476,15 @@ async fn a_run_is_shown_whole_to_programs_and_says_what_is_missing() {
     assert!(kept.status.success() && kept.stdout.len() < 5_000_000);
     assert!(stderr(&kept).contains("the output is not complete"), "{}", stderr(&kept));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_script_needs_yes_for_more_than_ten_hosts_unless_it_selects_only_a_cluster() {
+    let plane = Plane::start(1).await;
+    // The hosts have no SSH profile, because the run only has to be accepted.
+    let hosts =
+        (0..11).map(|n| format!("---\n{{kind: node, name: n{n}, cluster: web, hostname: 127.0.0.1}}\n"));
+    plane.apply(&hosts.fold("{kind: cluster, name: web}\n".to_string(), |all, host| all + &host));
+    plane.cli_ok(&["run", "--cluster", "web", "--detach", "--", "true"]);
+    assert_eq!(plane.cli(&["run", "--host", "n*", "--detach", "--", "true"]).status.code(), Some(2));
+    plane.cli_ok(&["run", "--host", "n*", "--yes", "--detach", "--", "true"]);
+}

@@ -1,19 +1,18 @@
-//! What a release offered works in every later one.
+//! The changelog names everything that the previous release offered, and that is now gone or incompatible.
 //!
-//! Each directory in `tests/fixtures/releases` has the interface of one release: its OpenAPI document, and in `interface.txt` its
-//! commands, arguments, variables, settings, metrics and JSON output. `exceptions.txt` has the differences that are meant, each
-//! below its reason. To add the release that is checked out, run [`todays_interface_keeps_that_of_every_release`] with
-//! `RECORD_RELEASE=COMMIT`.
+//! The previous release's directory in `tests/fixtures/releases` has its interface: the OpenAPI document, and in `interface.txt` its
+//! commands, arguments, variables, settings, metrics and JSON output. To record the release that is checked out, run
+//! [`todays_interface_breaks_only_what_the_changelog_names`] with `RECORD_RELEASE=COMMIT`. Then change [`PREVIOUS_RELEASE`], and delete
+//! the two files of the release before.
 
 mod client;
-mod habits;
 mod offers;
 mod openapi;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use flate2::Compression;
 use flate2::read::GzDecoder;
@@ -26,12 +25,17 @@ use rscaler_test_support::plane::{Plane, STARTING};
 use rscaler_test_support::wait::until;
 
 const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/releases");
+const PREVIOUS_RELEASE: &str = "a3da8fc";
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 const TRIGGER: &str = r#"---
 {kind: action, name: nothing, type: pause}
 ---
 {kind: trigger, name: busy, cluster: web, when: [{counter: load, op: ">", threshold: 4}], steps: [{action: nothing}]}
 "#;
+
+/// Maps the description of each incompatible change to the name under which the changelog must mention it.
+type Breaks = BTreeMap<String, String>;
 
 struct Interface {
     openapi: Value,
@@ -57,14 +61,15 @@ impl Interface {
         Interface { openapi: response.json().await.unwrap(), offers }
     }
 
-    fn read(release: &Path) -> Interface {
+    fn of_previous_release() -> Interface {
+        let release = Path::new(RELEASES).join(PREVIOUS_RELEASE);
         let open = |name: &str| {
             fs::read(release.join(name)).unwrap_or_else(|error| panic!("{name} of {release:?}: {error}"))
         };
         let openapi = open("openapi.json.gz");
         Interface {
             openapi: serde_json::from_reader(std::io::BufReader::new(GzDecoder::new(&openapi[..]))).unwrap(),
-            offers: lines(&String::from_utf8(open("interface.txt")).unwrap()),
+            offers: String::from_utf8(open("interface.txt")).unwrap().lines().map(String::from).collect(),
         }
     }
 
@@ -79,59 +84,79 @@ impl Interface {
     }
 }
 
-/// The lines of a text without its comments.
-fn lines(text: &str) -> BTreeSet<String> {
-    text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(String::from).collect()
+fn read_manual(page: &str) -> String {
+    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(page)).unwrap()
 }
 
-fn releases() -> Vec<PathBuf> {
-    let entries = fs::read_dir(RELEASES).unwrap().map(|entry| entry.unwrap().path());
-    let releases: Vec<PathBuf> = entries.filter(|path| path.is_dir()).collect();
-    assert!(releases.len() >= 2, "{releases:?}");
-    releases
+/// The version and the text of each section of the changelog, newest first.
+fn sections(changelog: &str) -> impl Iterator<Item = (&str, &str)> {
+    changelog.split("\n## ").skip(1).map(|section| section.split_once('\n').unwrap_or((section, "")))
+}
+
+/// Returns one line for each name that the changelog's section of `version` lacks, with the changes that call for it.
+fn missing_entries(breaks: &Breaks, changelog: &str, version: &str) -> Vec<String> {
+    let section = sections(changelog).find(|(heading, _)| *heading == version).map_or("", |(_, text)| text);
+    let mut changes_by_name: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (change, name) in breaks {
+        if !section.contains(&format!("`{name}`")) {
+            changes_by_name.entry(name).or_default().push(change);
+        }
+    }
+    changes_by_name.iter().map(|(name, changes)| format!("`{name}` ({})", changes.join("; "))).collect()
 }
 
 #[test]
-fn the_version_is_above_that_of_every_release_and_the_manual_lists_them() {
-    let numbers =
-        |version: &str| version.split('.').map(|number| number.parse().unwrap()).collect::<Vec<u32>>();
-    let manual = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/operate/upgrade.md")).unwrap();
-    let today = env!("CARGO_PKG_VERSION");
-    assert!(manual.contains(&format!("| {today} |")), "docs/operate/upgrade.md lacks {today}");
-    for release in releases() {
-        let openapi = Interface::read(&release).openapi;
-        let version = openapi["info"]["version"].as_str().unwrap();
-        // The first release wrote its commit after a plus sign.
-        let version = version.split('+').next().unwrap();
-        let commit = release.file_name().unwrap().display();
-        assert!(numbers(today) > numbers(version), "raise the version in Cargo.toml: {commit} was {version}");
-        assert!(
-            manual.contains(&format!("| {version} | `{commit}` |")),
-            "docs/operate/upgrade.md lacks {commit}"
-        );
+fn the_changelog_begins_with_this_version_and_the_recorded_release() {
+    let changelog = read_manual("changelog.md");
+    let newest: Vec<&str> = sections(&changelog).map(|(version, _)| version).take(2).collect();
+    let openapi = Interface::of_previous_release().openapi;
+    assert_eq!(
+        newest,
+        [VERSION, openapi["info"]["version"].as_str().unwrap()],
+        "after a release, record it, raise the version in Cargo.toml, and begin a section of the changelog"
+    );
+}
+
+#[test]
+fn the_manual_lists_this_version_and_every_recorded_release() {
+    let manual = read_manual("operate/upgrade.md");
+    assert!(manual.contains(&format!("| {VERSION} |")), "docs/operate/upgrade.md lacks {VERSION}");
+    for release in fs::read_dir(RELEASES).unwrap().flatten().filter(|entry| entry.path().is_dir()) {
+        let commit = release.file_name().into_string().unwrap();
+        assert!(manual.contains(&format!("| `{commit}` |")), "docs/operate/upgrade.md lacks {commit}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
-async fn todays_interface_keeps_that_of_every_release() {
+async fn todays_interface_breaks_only_what_the_changelog_names() {
     let today = Interface::of_today().await;
     if let Some(commit) = std::env::var_os("RECORD_RELEASE") {
         today.record(&Path::new(RELEASES).join(commit));
     }
-    let mut wrong = Vec::new();
-    for release in releases() {
-        let then = Interface::read(&release);
-        let mut breaks = openapi::breaks(&then.openapi, &today.openapi);
-        breaks.extend(offers::breaks(&then.offers, &today.offers));
-        let meant = lines(&fs::read_to_string(release.join("exceptions.txt")).unwrap_or_default());
-        let name = release.file_name().unwrap().display();
-        wrong.extend(breaks.difference(&meant).map(|line| format!("{name}: {line}")));
-        wrong.extend(meant.difference(&breaks).map(|line| format!("{name}: a needless exception: {line}")));
-    }
+    let previous = Interface::of_previous_release();
+    let mut breaks = openapi::breaks(&previous.openapi, &today.openapi);
+    breaks.extend(offers::breaks(&previous.offers, &today.offers, &rscaler::for_tests::cli::command()));
+    let missing = missing_entries(&breaks, &read_manual("changelog.md"), VERSION);
     assert!(
-        wrong.is_empty(),
-        "add, but never remove or rename what a release offered:\n{}",
-        wrong.join("\n")
+        missing.is_empty(),
+        "These changes break programs for the previous release. Undo each one, or give its upgrade step in the section {VERSION} \
+         of docs/changelog.md, with this name in backticks:\n{}",
+        missing.join("\n")
     );
+}
+
+#[test]
+fn only_the_exact_name_in_the_section_of_this_version_counts() {
+    let breaks = Breaks::from([("Alert.hold: gone".to_string(), "hold".to_string())]);
+    let missing = |changelog: &str| missing_entries(&breaks, &format!("# Changelog\n{changelog}"), "2.0.0");
+    assert_eq!(missing("## 2.0.0\n### Removed\n- `hold` is gone.\n## 1.0.0\n"), [""; 0]);
+    for changelog in [
+        "## 2.0.0\n- The field hold is gone.\n",
+        "## 2.0.0\n- `threshold` and `holds` are gone.\n",
+        "## 2.0.0\n## 1.0.0\n- `hold` is new.\n",
+        "## 1.0.0\n- `hold` is new.\n",
+    ] {
+        assert_eq!(missing(changelog), ["`hold` (Alert.hold: gone)"], "{changelog}");
+    }
 }

@@ -516,3 +516,23 @@ async fn a_long_list_is_compressed_for_those_who_accept_that() {
     let body = answer.bytes().await.unwrap();
     assert_eq!(std::io::read_to_string(flate2::read::GzDecoder::new(&body[..])).unwrap(), plain.text());
 }
+
+#[tokio::test]
+async fn an_empty_value_does_not_replace_a_secret() {
+    let fixture = start().await;
+    assert_eq!(fixture.put("/api/v1/secrets/word", json!({"value": "filled"})).await.status, 201);
+    assert_eq!(fixture.put("/api/v1/secrets/word", json!({"value": ""})).await.status, 422);
+}
+
+/// Generated clients send every field that they know.
+#[tokio::test]
+async fn known_fields_without_a_value_count_as_absent() {
+    let fixture = start().await;
+    let pause = json!({"type": "pause", "for": null, "sudo": false, "script": null, "args": [], "env": {}});
+    let created = fixture.put("/api/v1/actions/wait", pause).await;
+    assert_eq!(created.status, 201, "{}", created.text());
+    for (field, value) in [("sudo", json!(true)), ("sodu", json!(false)), ("sodu", json!(null))] {
+        let refused = fixture.put("/api/v1/actions/wrong", json!({"type": "pause", field: value})).await;
+        assert!(refused.status == 422 && refused.text().contains(field), "{}", refused.text());
+    }
+}

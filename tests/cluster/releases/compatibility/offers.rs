@@ -6,16 +6,49 @@ use clap::{Arg, Command};
 use regex::Regex;
 use serde_json::Value;
 
+use super::Breaks;
 use rscaler_test_support::plane::Plane;
 
-/// The lines of `old` that `new` lacks, and what `new` newly requires of a command that `old` has.
-pub(super) fn breaks(old: &BTreeSet<String>, new: &BTreeSet<String>) -> BTreeSet<String> {
+/// The lines of `old` that `new` lacks, and what `new` newly requires of a command that `old` has. `cli` is the command line of `new`.
+pub(super) fn breaks(old: &BTreeSet<String>, new: &BTreeSet<String>, cli: &Command) -> Breaks {
     let gone = old.difference(new).filter(|line| !line.starts_with("requires "));
     let required = new.difference(old).filter(|line| {
         let requirement = line.strip_prefix("requires ").and_then(|rest| rest.split_once(": "));
         requirement.is_some_and(|(command, _)| old.contains(&format!("command {command}")))
     });
-    gone.map(|line| format!("gone: {line}")).chain(required.map(|line| format!("new: {line}"))).collect()
+    let gone = gone.map(|line| (format!("gone: {line}"), name_in_changelog(line, cli)));
+    let required = required.map(|line| (format!("new: {line}"), name_in_changelog(line, cli)));
+    gone.chain(required).collect()
+}
+
+/// Returns the name by which users know the subject of a line.
+fn name_in_changelog(line: &str, cli: &Command) -> String {
+    let (subject, detail) = line.split_once(": ").unwrap_or((line, ""));
+    let subject_words: Vec<&str> = subject.split(' ').collect();
+    let (kind, path) = match subject_words[..] {
+        ["default", "setting", name] | ["setting" | "variable" | "metric" | "label", name, ..] => {
+            return name.to_string();
+        }
+        [kind, "rscaler", ref path @ ..] => (kind, path),
+        _ => panic!("the interface has a line of an unknown form: {line}"),
+    };
+    // The name has no aliases, so that one entry covers all spellings. A removed command stands for all that it had.
+    let mut command = cli;
+    let mut name = "rscaler".to_string();
+    // The lines of JSON output also have their command's arguments.
+    for word in path.iter().take_while(|_| kind != "json") {
+        let Some(inner) = command.find_subcommand(word) else { return format!("{name} {word}") };
+        command = inner;
+        name = format!("{name} {}", inner.get_name());
+    }
+    let (argument, value) = detail.split_once(' ').unwrap_or((detail, ""));
+    match (kind, argument.starts_with('-')) {
+        ("json", _) => detail.trim_start_matches(['[', ']', '.']).to_string(),
+        ("value", true) => detail.to_string(),
+        ("value", false) => value.to_string(),
+        (_, true) => argument.to_string(),
+        (_, false) => name,
+    }
 }
 
 /// Commands with their arguments, the variables that their help names, and the settings of a peer.
@@ -133,23 +166,51 @@ pub(super) fn of_json_output(plane: &Plane) -> BTreeSet<String> {
 fn planted_breaks_are_found() {
     let cli = rscaler::for_tests::cli::command;
     let today = of_program(&cli());
-    let found = |changed: Command| breaks(&today, &of_program(&changed));
+    let found = |changed: Command| breaks(&today, &of_program(&changed), &changed);
     let of_apply =
         |change: fn(Arg) -> Arg| cli().mut_subcommand("apply", |apply| apply.mut_arg("prune", change));
-    for (changed, line) in [
-        (cli().mut_subcommand("status", |status| status.name("health")), "gone: command rscaler status"),
-        (of_apply(|prune| prune.long("purge")), "gone: flag rscaler apply: --prune"),
-        (of_apply(|prune| prune.required(true)), "new: requires rscaler apply: --prune"),
+    for (changed, change, name) in [
+        (
+            cli().mut_subcommand("status", |status| status.name("health")),
+            "gone: command rscaler status",
+            "rscaler status",
+        ),
+        (of_apply(|prune| prune.long("purge")), "gone: flag rscaler apply: --prune", "--prune"),
+        (of_apply(|prune| prune.required(true)), "new: requires rscaler apply: --prune", "--prune"),
     ] {
-        assert_eq!(found(changed), BTreeSet::from([line.to_string()]));
+        assert_eq!(found(changed), Breaks::from([(change.to_string(), name.to_string())]));
     }
     // A new name is no break as long as the old one stays, and a new command may require what it likes.
-    assert_eq!(found(of_apply(|prune| prune.long("purge").alias("prune"))), BTreeSet::new());
+    assert_eq!(found(of_apply(|prune| prune.long("purge").alias("prune"))), Breaks::new());
     let with_alias =
         cli().mut_subcommand("apply", |apply| apply.mut_arg("files", |files| files.alias("from")));
-    assert_eq!(found(with_alias), BTreeSet::new());
+    assert_eq!(found(with_alias), Breaks::new());
     assert_eq!(
         found(cli().subcommand(Command::new("new").arg(Arg::new("it").required(true)))),
-        BTreeSet::new()
+        Breaks::new()
     );
+}
+
+#[test]
+fn each_kind_of_line_has_a_name_for_the_changelog() {
+    let runs = Command::new("runs").alias("history").subcommand(Command::new("show"));
+    let cli = Command::new("rscaler").subcommand(runs);
+    for (line, name) in [
+        ("setting grace", "grace"),
+        ("default setting grace: 30s", "grace"),
+        ("variable RSCALER_TOKEN", "RSCALER_TOKEN"),
+        ("metric rscaler_tasks gauge", "rscaler_tasks"),
+        ("label rscaler_tasks: state", "rscaler_tasks"),
+        ("command rscaler history wait", "rscaler runs wait"),
+        ("flag rscaler runs wait: --quiet", "rscaler runs wait"),
+        ("flag rscaler history show: --quiet", "--quiet"),
+        ("default rscaler runs show: --limit 20", "--limit"),
+        ("requires rscaler history show: <1>", "rscaler runs show"),
+        ("value rscaler: -o table", "-o table"),
+        ("value rscaler runs show: <1> latest", "latest"),
+        ("json rscaler runs show 1: .steps", "steps"),
+        ("json rscaler runs list: [].cluster", "cluster"),
+    ] {
+        assert_eq!(name_in_changelog(line, &cli), name, "{line}");
+    }
 }

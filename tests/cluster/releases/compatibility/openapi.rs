@@ -4,12 +4,15 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-/// The breaking changes from `old` to `new`, one line each. Additions are none, unless a request must contain them.
-pub(super) fn breaks(old: &Value, new: &Value) -> BTreeSet<String> {
-    let mut comparison = Comparison { old, new, breaks: BTreeSet::new(), compared: BTreeSet::new() };
+use super::Breaks;
+
+/// The breaking changes from `old` to `new`. Additions are none, unless a request must contain them.
+pub(super) fn breaks(old: &Value, new: &Value) -> Breaks {
+    let mut comparison = Comparison { old, new, breaks: Breaks::new(), compared: BTreeSet::new() };
     for (path, operations) in entries(&old["paths"]) {
         for (method, operation) in entries(operations) {
-            let place = format!("{} {path}", method.to_uppercase());
+            let route = format!("{} {path}", method.to_uppercase());
+            let place = Place { path: route.clone(), name: route };
             comparison.operation(&place, operation, &new["paths"][path][method]);
         }
     }
@@ -21,6 +24,26 @@ pub(super) fn breaks(old: &Value, new: &Value) -> BTreeSet<String> {
 enum Flow {
     Request,
     Response,
+}
+
+/// A part of the interface.
+struct Place {
+    /// Where it is, such as `Task.id` or `GET /api/v1/tasks parameter run`.
+    path: String,
+    /// The innermost route, parameter or field in the path.
+    name: String,
+}
+
+impl Place {
+    /// A part that has no name of its own, such as a response or the items of a list.
+    fn part(&self, suffix: &str) -> Place {
+        Place { path: format!("{}{suffix}", self.path), name: self.name.clone() }
+    }
+
+    fn parameter(&self, parameter: &Value) -> Place {
+        let name = text(&parameter["name"]);
+        Place { path: format!("{} parameter {name}", self.path), name: name.to_string() }
+    }
 }
 
 /// One alternative of a schema, with a single JSON type.
@@ -35,18 +58,18 @@ struct Form<'a> {
 struct Comparison<'a> {
     old: &'a Value,
     new: &'a Value,
-    breaks: BTreeSet<String>,
+    breaks: Breaks,
     /// Components that were compared, by their addresses. Many routes share them, and they may contain themselves.
     compared: BTreeSet<(Flow, *const Value, Vec<*const Value>)>,
 }
 
 impl<'a> Comparison<'a> {
-    fn report(&mut self, flow: Flow, place: &str, what: &str) {
+    fn report(&mut self, flow: Flow, place: &Place, what: &str) {
         let side = if flow == Flow::Request { "request" } else { "response" };
-        self.breaks.insert(format!("{side} {place}: {what}"));
+        self.breaks.insert(format!("{side} {}: {what}", place.path), place.name.clone());
     }
 
-    fn operation(&mut self, place: &str, old: &'a Value, new: &'a Value) {
+    fn operation(&mut self, place: &Place, old: &'a Value, new: &'a Value) {
         if new.is_null() {
             return self.report(Flow::Request, place, "gone");
         }
@@ -63,7 +86,7 @@ impl<'a> Comparison<'a> {
         }
         self.content(Flow::Request, place, &old["requestBody"], &new["requestBody"]);
         for (status, response) in entries(&old["responses"]) {
-            let place = format!("{place} {status}");
+            let place = place.part(&format!(" {status}"));
             match new["responses"].get(status) {
                 Some(now) => self.content(Flow::Response, &place, response, now),
                 None => self.report(Flow::Response, &place, "gone"),
@@ -71,33 +94,34 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    fn parameters(&mut self, place: &str, old: &'a [Value], new: &'a [Value]) {
+    fn parameters(&mut self, place: &Place, old: &'a [Value], new: &'a [Value]) {
         let same = |a: &Value, b: &Value| a["name"] == b["name"] && a["in"] == b["in"];
-        let at = |parameter: &Value| format!("{place} parameter {}", text(&parameter["name"]));
         for before in old {
             match new.iter().find(|now| same(before, now)) {
-                Some(now) => self.schema(Flow::Request, &at(before), &before["schema"], &[&now["schema"]]),
-                None => self.report(Flow::Request, &at(before), "gone"),
+                Some(now) => {
+                    self.schema(Flow::Request, &place.parameter(before), &before["schema"], &[&now["schema"]])
+                }
+                None => self.report(Flow::Request, &place.parameter(before), "gone"),
             }
         }
         for now in new.iter().filter(|now| now["required"] == true) {
             if !old.iter().any(|before| same(before, now) && before["required"] == true) {
-                self.report(Flow::Request, &at(now), "now required");
+                self.report(Flow::Request, &place.parameter(now), "now required");
             }
         }
     }
 
-    fn content(&mut self, flow: Flow, place: &str, old: &'a Value, new: &'a Value) {
+    fn content(&mut self, flow: Flow, place: &Place, old: &'a Value, new: &'a Value) {
         for (media_type, before) in entries(&old["content"]) {
             match new["content"].get(media_type) {
                 Some(now) => self.schema(flow, place, &before["schema"], &[&now["schema"]]),
-                None => self.report(flow, &format!("{place} {media_type}"), "gone"),
+                None => self.report(flow, &place.part(&format!(" {media_type}")), "gone"),
             }
         }
     }
 
     /// Compares a schema with the alternatives that have taken its place.
-    fn schema(&mut self, flow: Flow, place: &str, old: &'a Value, new: &[&'a Value]) {
+    fn schema(&mut self, flow: Flow, place: &Place, old: &'a Value, new: &[&'a Value]) {
         let before = forms(self.old, old);
         let now: Vec<Form> = new.iter().flat_map(|schema| forms(self.new, schema)).collect();
         if flow == Flow::Request
@@ -128,14 +152,16 @@ impl<'a> Comparison<'a> {
     }
 
     /// Compares listed values, bounds and formats.
-    fn values(&mut self, flow: Flow, place: &str, old: &Value, new: &[&Value]) {
+    fn values(&mut self, flow: Flow, place: &Place, old: &Value, new: &[&Value]) {
         if new.iter().all(|now| now["enum"].is_array()) {
             if flow == Flow::Request && !old["enum"].is_array() {
                 self.report(flow, place, "now takes only listed values");
             }
             for value in items(&old["enum"]) {
                 if !new.iter().any(|now| items(&now["enum"]).contains(value)) {
-                    self.report(flow, place, &format!("the value {value} is gone"));
+                    let name = value.as_str().map_or_else(|| place.name.clone(), String::from);
+                    let place = Place { path: place.path.clone(), name };
+                    self.report(flow, &place, &format!("the value {value} is gone"));
                 }
             }
         }
@@ -155,7 +181,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// Compares the items of arrays and tuples, and the values of maps.
-    fn members(&mut self, flow: Flow, place: &str, old: &'a Value, new: &[&'a Value]) {
+    fn members(&mut self, flow: Flow, place: &Place, old: &'a Value, new: &[&'a Value]) {
         let of_tuple = (0..items(&old["prefixItems"]).len()).map(|index| format!("/prefixItems/{index}"));
         for pointer in of_tuple.chain(["/items", "/additionalProperties"].map(String::from)) {
             let member = |schema: &'a Value| schema.pointer(&pointer).filter(|member| member.is_object());
@@ -163,12 +189,12 @@ impl<'a> Comparison<'a> {
             if let Some(before) = member(old)
                 && !now.is_empty()
             {
-                self.schema(flow, &format!("{place}[]"), before, &now);
+                self.schema(flow, &place.part("[]"), before, &now);
             }
         }
     }
 
-    fn object(&mut self, flow: Flow, place: &str, old: Form<'a>, mut new: Vec<&'a Value>) {
+    fn object(&mut self, flow: Flow, place: &Place, old: Form<'a>, mut new: Vec<&'a Value>) {
         let fields = &old.schema["properties"];
         let tags = tags_of(self.old, old.schema);
         if new.len() > 1 {
@@ -183,12 +209,13 @@ impl<'a> Comparison<'a> {
         if old.name.is_some() && !self.compared.insert((flow, std::ptr::from_ref(old.schema), addresses)) {
             return;
         }
-        let place = match (old.name, tags.first()) {
+        let path = match (old.name, tags.first()) {
             (Some(name), Some(tag)) if tags.len() == 1 => format!("{name}({tag})"),
-            (name, _) => name.unwrap_or(place).to_string(),
+            (name, _) => name.unwrap_or(&place.path).to_string(),
         };
+        let place_of = |field: &str| Place { path: format!("{path}.{field}"), name: field.to_string() };
         for (field, before) in entries(fields) {
-            let place = format!("{place}.{field}");
+            let place = place_of(field);
             let now: Vec<&Value> = new.iter().filter_map(|now| now["properties"].get(field)).collect();
             if now.is_empty() {
                 self.report(flow, &place, "gone");
@@ -203,10 +230,10 @@ impl<'a> Comparison<'a> {
         for field in new.iter().flat_map(|now| items(&now["required"])).map(text) {
             let is_needed = new.iter().all(|now| requires(now, field));
             if flow == Flow::Request && is_needed && !requires(old.schema, field) {
-                self.report(flow, &format!("{place}.{field}"), "now required");
+                self.report(flow, &place_of(field), "now required");
             }
         }
-        self.members(flow, &place, old.schema, &new);
+        self.members(flow, &Place { path, name: place.name.clone() }, old.schema, &new);
     }
 }
 
@@ -289,58 +316,93 @@ mod tests {
 
     #[test]
     fn planted_breaks_are_found() {
-        let today = serde_json::to_value(rscaler_api::openapi::describe()).unwrap();
-        assert_eq!(breaks(&today, &today), BTreeSet::new());
+        let today = serde_json::to_value(rscaler_server::openapi::describe()).unwrap();
+        assert_eq!(breaks(&today, &today), Breaks::new());
         let tasks = "/paths/~1api~1v1~1tasks/get";
+        let route = "GET /api/v1/tasks";
         let schemas = "/components/schemas";
         let required = json!([{"in": "query", "name": "shard", "required": true}]);
-        for (within, pointer, replacement, found) in [
-            (tasks, "", json!(null), "request GET /api/v1/tasks: gone"),
-            (tasks, "/parameters", json!([]), "request GET /api/v1/tasks parameter run: gone"),
-            (tasks, "/parameters", required, "request GET /api/v1/tasks parameter shard: now required"),
-            (tasks, "/responses/200", json!(null), "response GET /api/v1/tasks 200: gone"),
-            (tasks, "/x-role", json!("admin"), "request GET /api/v1/tasks: now needs the role \"admin\""),
-            (schemas, "/Task/properties/awaiting_input", json!(null), "response Task.awaiting_input: gone"),
-            (schemas, "/Task/properties/id/type", json!("string"), "response Task.id: may now be string"),
-            (schemas, "/Task/required", json!([]), "response Task.id: may now be absent"),
-            (schemas, "/Login/required", json!(["ttl"]), "request Login.ttl: now required"),
+        for (within, pointer, replacement, found, name) in [
+            (tasks, "", json!(null), "request GET /api/v1/tasks: gone", route),
+            (tasks, "/parameters", json!([]), "request GET /api/v1/tasks parameter run: gone", "run"),
+            (
+                tasks,
+                "/parameters",
+                required,
+                "request GET /api/v1/tasks parameter shard: now required",
+                "shard",
+            ),
+            (tasks, "/responses/200", json!(null), "response GET /api/v1/tasks 200: gone", route),
+            (
+                tasks,
+                "/x-role",
+                json!("admin"),
+                "request GET /api/v1/tasks: now needs the role \"admin\"",
+                route,
+            ),
+            (
+                schemas,
+                "/Task/properties/awaiting_input",
+                json!(null),
+                "response Task.awaiting_input: gone",
+                "awaiting_input",
+            ),
+            (
+                schemas,
+                "/Task/properties/id/type",
+                json!("string"),
+                "response Task.id: may now be string",
+                "id",
+            ),
+            (schemas, "/Task/required", json!([]), "response Task.id: may now be absent", "id"),
+            (schemas, "/Login/required", json!(["ttl"]), "request Login.ttl: now required", "ttl"),
             (
                 schemas,
                 "/SshProfile/properties/port/maximum",
                 json!(9),
                 "request SshProfile.port: `maximum` allows less",
+                "port",
             ),
             (
                 schemas,
                 "/SshProfile/properties/port/default",
                 json!(2),
                 "request SshProfile.port: the default is no longer 22",
+                "port",
             ),
             (
                 schemas,
                 "/JvmTransport/enum",
                 json!(["rmi"]),
                 "request JvmProfile.transport: the value \"jolokia\" is gone",
+                "jolokia",
             ),
             // Other types of actions have a field of this name, too.
-            (schemas, "/Action/oneOf/0/properties/args", json!(null), "request Action(command).args: gone"),
+            (
+                schemas,
+                "/Action/oneOf/0/properties/args",
+                json!(null),
+                "request Action(command).args: gone",
+                "args",
+            ),
             (
                 schemas,
                 "/Credential/oneOf",
                 json!([{"type": "string"}]),
                 "request SshProfile.key: no longer takes object",
+                "key",
             ),
         ] {
             let breaks = breaks(&today, &changed(&today, &format!("{within}{pointer}"), replacement));
-            assert!(breaks.contains(found), "{found}: {breaks:#?}");
+            assert_eq!(breaks.get(found).map(String::as_str), Some(name), "{found}: {breaks:#?}");
         }
     }
 
     #[test]
     fn additions_break_nothing() {
-        let today = serde_json::to_value(rscaler_api::openapi::describe()).unwrap();
+        let today = serde_json::to_value(rscaler_server::openapi::describe()).unwrap();
         for pointer in ["/paths/~1api~1v1~1tasks/get", "/components/schemas/SshProfile/properties/jump"] {
-            assert_eq!(breaks(&changed(&today, pointer, Value::Null), &today), BTreeSet::new(), "{pointer}");
+            assert_eq!(breaks(&changed(&today, pointer, Value::Null), &today), Breaks::new(), "{pointer}");
         }
     }
 }
