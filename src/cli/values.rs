@@ -148,20 +148,16 @@ pub(crate) fn stream(text: &str) -> anyhow::Result<Stream> {
     serde_json::from_value(text.into()).ok().context("it takes stdout, stderr, note or results")
 }
 
-/// A percentage as it was written.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Percentage {
-    pub(crate) share: Percent,
-    pub(crate) has_sign: bool,
-}
-
-/// A percentage, with or without its sign.
-pub(crate) fn percentage(text: &str) -> anyhow::Result<Percentage> {
+/// A percentage. It needs its sign, because a bare number reads as a count.
+pub(crate) fn percentage(text: &str) -> anyhow::Result<Percent> {
     let number = text.strip_suffix('%');
-    match read(number.unwrap_or(text).trim_end(), "a percentage such as 25%")? {
-        share @ 0..=100 => Ok(Percentage { share: Percent(share), has_sign: number.is_some() }),
-        _ => bail!("it takes a percentage, at most 100%"),
-    }
+    let share = read(number.unwrap_or(text).trim_end(), "a percentage such as 25%")?;
+    ensure!(share <= 100, "it takes a percentage, at most 100%");
+    ensure!(
+        number.is_some(),
+        "it takes a share of the hosts, not their number: if you mean {share}%, add the sign"
+    );
+    Ok(Percent(share))
 }
 
 #[cfg(test)]
@@ -204,6 +200,8 @@ mod tests {
             (name_of(Kind::Node)("job/web01").err(), "host/NAME"),
             (percentage("150%").err(), "at most 100%"),
             (percentage("some").err(), "such as 25%"),
+            (percentage("25").err(), "if you mean 25%"),
+            (percentage("0").err(), "if you mean 0%"),
         ] {
             assert!(
                 refused.as_ref().is_some_and(|refused| refused.to_string().contains(message_part)),

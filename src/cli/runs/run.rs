@@ -8,7 +8,8 @@ use clap::Args;
 use rscaler_client::Client;
 use rscaler_model::{ActionKind, CommandAction};
 use rscaler_types::{
-    Action, Kind, MachineStep, Name, Parameter, Resource, Retry, RunRequest, RunStarted, Selector, Span, Text,
+    Action, Kind, MachineStep, Name, Parameter, Percent, Resource, Retry, RunRequest, RunStarted, Selector,
+    Span, Text,
 };
 
 use tokio::signal::unix::{SignalKind, signal};
@@ -24,7 +25,6 @@ use crate::failure::{Done, Failure};
 use crate::output;
 use crate::output::Format;
 use crate::values;
-use crate::values::Percentage;
 
 /// If a run has more hosts than this, the user is asked for confirmation first.
 const HOSTS_WITHOUT_CONFIRMATION_MAX: usize = 10;
@@ -65,7 +65,7 @@ pub struct RunArgs {
     batch: Option<u32>,
     /// Skip the remaining hosts when more than this share has failed, such as 25%
     #[arg(long, conflicts_with = "action", value_name = "PERCENTAGE", value_parser = values::percentage)]
-    max_failures: Option<Percentage>,
+    max_failures: Option<Percent>,
     /// Run on this many hosts first, and stop if the command fails there
     #[arg(long, conflicts_with = "action", value_name = "COUNT", value_parser = values::count)]
     canary: Option<u32>,
@@ -241,14 +241,11 @@ impl RunArgs {
 
     /// The options that commands and local scripts have in common. An action has fields of the same names.
     fn options(&self) -> RunRequest {
-        if let Some(Percentage { share, has_sign: false }) = self.max_failures {
-            eprintln!("--max-failures {0} means {0}% of the hosts", share.0);
-        }
         RunRequest {
             timeout: self.timeout,
             parallelism: self.parallelism,
             batch: self.batch,
-            max_failures: self.max_failures.map(|given| given.share),
+            max_failures: self.max_failures,
             canary: self.canary,
             batch_pause: self.batch_pause,
             order: self.order.clone(),
