@@ -10,8 +10,8 @@ use crate::objects::parameter::show_arguments;
 use crate::objects::target::target_of;
 use crate::old_wording::{self, readable};
 use crate::{
-    Action, Argument, Arguments, Evidence, HostOptions, JobRequest, Labels, LeftOutNode, Narrowing,
-    OnFailure, Percent, Role, Rollout, Span, Target, Text, Time, Wait, When,
+    Action, Argument, Arguments, Evidence, JobRequest, Labels, LeftOutNode, Narrowing, OnFailure, Percent,
+    Role, Rollout, Span, Target, Text, Time, Wait, When,
 };
 
 /// What to run. Give exactly one of `command`, `action` and `invoke`. With `action`, only `with` and the choice of hosts
@@ -246,10 +246,6 @@ pub struct Run {
     /// How many more there were.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub more_left_out: Option<u32>,
-    /// For each step, the fields of its action that its `details` leave out. The list is present only if the steps have `details`, and
-    /// at least one step has such a field.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub more_details: Vec<HostOptions>,
     /// Whether the new machines of its cluster get what it has done, in a sentence. Only if that is in question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_new_machines: Option<String>,
@@ -517,7 +513,6 @@ impl Run {
             retry_failed_refusal: None,
             left_out: run.left_out.iter().map(Into::into).collect(),
             more_left_out: Some(run.more_left_out).filter(|count| *count > 0),
-            more_details: Vec::new(),
             warnings: Vec::new(),
             for_new_machines: None,
             rollout: Rollout::of(run),
@@ -543,10 +538,6 @@ impl Run {
                     _ => add_details(step, action),
                 }
             }
-            shown.more_details.push(step.details.as_mut().map(HostOptions::take_from).unwrap_or_default());
-        }
-        if shown.more_details.iter().all(|options| *options == HostOptions::default()) {
-            shown.more_details.clear();
         }
         shown
     }

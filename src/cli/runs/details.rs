@@ -54,11 +54,9 @@ pub(super) fn text(run: &Run) -> Result<String, Failure> {
         {
             text += &format!("  # {} by {by}\n", if approved { "approved" } else { "rejected" });
         }
-        let more = run.more_details.get(number - 1).cloned().unwrap_or_default();
-        let document = match step.details.clone() {
-            Some(mut action) => {
-                more.put_into(&mut action);
-                let mut fields = without_defaults(output::value(&action)?);
+        let document = match &step.details {
+            Some(action) => {
+                let mut fields = without_defaults(output::value(action)?);
                 if step.action.is_none()
                     && let Some(fields) = fields.as_object_mut()
                 {

@@ -8,7 +8,6 @@ mod copy;
 mod deploy_node;
 mod email;
 mod fabric;
-mod host_options;
 mod in_project;
 mod jmx_invoke;
 mod machine_step;
@@ -42,7 +41,6 @@ pub use self::copy::CopyAction;
 pub use self::deploy_node::{DeployNodeAction, Provider};
 pub use self::email::{EmailAction, SmtpSecurity};
 pub use self::fabric::{Fab, FabricAction};
-pub use self::host_options::HostOptions;
 pub use self::jmx_invoke::JmxInvokeAction;
 pub use self::machine_step::MachineStep;
 pub use self::pause::PauseAction;
@@ -122,14 +120,6 @@ impl ActionKind {
             ActionKind::DeployNode(deploy) => &deploy.steps,
             ActionKind::RemoveNode(remove) => &remove.steps,
             _ => &[],
-        }
-    }
-
-    fn steps_mut(&mut self) -> Option<&mut Vec<MachineStep>> {
-        match self {
-            ActionKind::DeployNode(deploy) => Some(&mut deploy.steps),
-            ActionKind::RemoveNode(remove) => Some(&mut remove.steps),
-            _ => None,
         }
     }
 

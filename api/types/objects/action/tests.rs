@@ -23,9 +23,6 @@ fn an_action_reads_back_as_it_was() {
         "type: ansible, playbook: x, extra_vars: {n: 4, on: false, list: [a]}",
     ] {
         let stored = read(fields).unwrap();
-        let mut details = Action::show(&stored);
-        HostOptions::take_from(&mut details).put_into(&mut details);
-        assert_eq!(details, Action::show(&stored), "a run shows it in two parts");
         let shown = serde_json::to_string(&Action::show(&stored)).unwrap();
         assert_eq!(read(&shown[1..shown.len() - 1]), Ok(stored), "{shown}");
     }

@@ -276,11 +276,7 @@ export function runsSince(filter: Record<string, string>, from: number) {
 export function run(id: number) {
   return queryOptions({
     queryKey: ["run", "one", id],
-    queryFn: async () => {
-      const run = await must(api.GET("/api/v1/runs/{id}", { params: { path: { id } } }));
-      for (const [at, more] of (run.more_details ?? []).entries()) Object.assign(run.steps[at]?.details ?? {}, more);
-      return run;
-    },
+    queryFn: () => must(api.GET("/api/v1/runs/{id}", { params: { path: { id } } })),
     // The outcome of a release follows its rollback, whose changes are reported for another run.
     refetchInterval: ({ state }) => state.data?.rollback?.state === "running" && 1000,
   });
