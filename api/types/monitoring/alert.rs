@@ -35,9 +35,6 @@ pub struct Alert {
     pub since: Time,
     /// When it began to fire.
     pub fired: Option<Time>,
-    /// The mute that holds back its notifications, or `rscaler.drain` for a drain. Prefer `hold`.
-    #[schema(value_type = Option<String>)]
-    pub muted_by: Option<Name>,
     /// The mute or drain that holds back its notifications.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hold: Option<Hold>,
@@ -54,7 +51,7 @@ pub struct Alert {
 
 impl Alert {
     /// An alert of `trigger` as the API shows it.
-    pub fn new(trigger: &Name, phase: Phase, alert: &rscaler_model::Alert, muted_by: Option<Name>) -> Alert {
+    pub fn new(trigger: &Name, phase: Phase, alert: &rscaler_model::Alert, hold: Option<Hold>) -> Alert {
         let (since, fired) = match phase {
             Phase::Firing { held_since, since } | Phase::Recovering { held_since, since, .. } => {
                 (held_since, Some(since))
@@ -72,8 +69,7 @@ impl Alert {
             value: alert.value().filter(|value| value.is_finite()),
             since: since.into(),
             fired: fired.map(Into::into),
-            muted_by,
-            hold: None,
+            hold,
             unmeasured_since: alert.unmeasured_since.map(Into::into),
             incident: None,
             acknowledged_by: None,

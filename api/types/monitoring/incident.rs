@@ -53,9 +53,6 @@ pub struct Incident {
     pub caused_by: Option<u64>,
     /// Who has acknowledged it.
     pub acknowledged: Option<Acknowledgement>,
-    /// The mute that holds back its notifications, or `rscaler.drain` for a drain. Prefer `hold`.
-    #[schema(value_type = Option<String>)]
-    pub muted_by: Option<Name>,
     /// The mute or drain that holds back its notifications.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hold: Option<Hold>,

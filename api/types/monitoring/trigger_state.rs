@@ -127,9 +127,8 @@ pub struct TriggerFiring {
     pub run_reason: Option<String>,
     /// Why no run was started, or why it has to wait.
     pub refused: Option<String>,
-    /// Why it does not fire now, although its conditions hold: `cooldown`, or `maintenance NAME` with the name of the maintenance
-    /// window. If it is `active`, it has fired, and that window holds back only its steps. Prefer the trigger's `holds`, which
-    /// distinguish a cordon or a drain from a mute.
+    /// Why it does not fire now, although its conditions hold: `cooldown`, `cordon`, `drain`, or `maintenance NAME` with the name of a
+    /// maintenance window. If it is `active`, it has fired, and only its steps are held back. The trigger's `holds` have the details.
     pub held_back: Option<String>,
     /// When the cooldown ends.
     pub cooldown_until: Option<Time>,

@@ -49,17 +49,18 @@ pub(crate) const COLUMNS: &[Column<Alert>] = &[
     }),
 ];
 
-/// Names the mute or the drain that holds back notifications. Older peers give only the `name`.
-pub(super) fn hold_mark(name: &Name, hold: Option<&Hold>) -> String {
-    match hold.map(|hold| (hold.kind, hold.run)) {
-        Some((HoldType::Drain, Some(run))) => format!(", drained by run {run}"),
-        Some((HoldType::Drain, None)) => ", drained".to_string(),
-        _ => format!(", muted by {name}"),
+/// Names the mute or the drain that holds back notifications.
+pub(super) fn hold_mark(hold: &Hold) -> String {
+    match (&hold.window, hold.kind, hold.run) {
+        (Some(window), ..) => format!(", muted by {window}"),
+        (None, HoldType::Drain, Some(run)) => format!(", drained by run {run}"),
+        (None, HoldType::Drain, None) => ", drained".to_string(),
+        (None, ..) => format!(", held back by {}", printable(&hold.text)),
     }
 }
 
 fn state(alert: &Alert) -> String {
-    let muted = alert.muted_by.as_ref().map(|name| hold_mark(name, alert.hold.as_ref())).unwrap_or_default();
+    let muted = alert.hold.as_ref().map(hold_mark).unwrap_or_default();
     let acknowledged =
         alert.acknowledged_by.as_ref().map(|by| format!(", acknowledged by {}", printable(by)));
     let unmeasured =

@@ -122,7 +122,7 @@ fn state(incident: &Incident) -> String {
         incident.unmeasured_since.map(|since| format!(", not measured since {}", moment(&since))),
         incident.caused_by.map(|id| format!(", caused by incident {id}")),
         incident.calm_since.map(|since| format!(", calm since {}", moment(&since))),
-        incident.muted_by.as_ref().map(|name| super::alerts::hold_mark(name, incident.hold.as_ref())),
+        incident.hold.as_ref().map(super::alerts::hold_mark),
         incident
             .acknowledged
             .as_ref()

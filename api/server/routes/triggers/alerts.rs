@@ -45,9 +45,7 @@ pub(super) fn show(state: &State, trigger: &Name, alerts: &[ActiveAlert]) -> Vec
 }
 
 fn show_alert(state: &State, trigger: &Name, active: &ActiveAlert, report: Option<HoldReport>) -> Alert {
-    let muted_by = report.as_ref().map(|report| holds::window_name(&report.hold));
-    let mut shown = Alert::new(trigger, active.phase, &active.alert, muted_by);
-    shown.hold = report.map(Into::into);
+    let mut shown = Alert::new(trigger, active.phase, &active.alert, report.map(Into::into));
     shown.incident =
         if active.phase.is_active() { state.incident_of_alert(trigger, &active.alert) } else { None };
     let acknowledged = shown.incident.and_then(|id| state.incident(id)?.acknowledged.as_ref());

@@ -26,7 +26,7 @@ use rscaler_access::caller::Caller;
 use rscaler_access::{Access, OPERATE, VIEW};
 use rscaler_types::ResourceRef;
 use rscaler_types::{
-    Acknowledge, Acknowledgement, ExecuteTrigger, FiringHold, Hold, List, RunStarted, Standing,
+    Acknowledge, Acknowledgement, ExecuteTrigger, FiringHold, Hold, HoldType, List, RunStarted, Standing,
     TriggerFiring, TriggerState, TriggerSubject, TriggerTest,
 };
 
@@ -271,7 +271,11 @@ fn show(trigger: Name, rows: TriggerRows) -> TriggerState {
             .alarms
             .into_iter()
             .zip(runs)
-            .map(|(alarm, run)| show_firing(alarm, run, is_per_series))
+            .enumerate()
+            .map(|(firing, (alarm, run))| {
+                let hold = holds.iter().find(|held| held.firing == firing).map(|held| &held.hold);
+                show_firing(alarm, run, hold, is_per_series)
+            })
             .collect(),
         subjects: report.subjects.into_iter().map(subject).collect(),
         holds,
@@ -287,6 +291,7 @@ fn show(trigger: Name, rows: TriggerRows) -> TriggerState {
 fn show_firing(
     report: rscaler_model::AlarmReport,
     run: Option<Arc<rscaler_model::Run>>,
+    hold: Option<&Hold>,
     is_per_series: bool,
 ) -> TriggerFiring {
     TriggerFiring {
@@ -301,11 +306,18 @@ fn show_firing(
         run_state: run.as_ref().map(|run| run.state.into()),
         run_reason: run.and_then(|run| run.reason.clone()),
         refused: report.alarm.refused,
-        held_back: report.alarm.held.and_then(|held| match held {
-            Held::Cooldown => report.cooldown_until.map(|_| "cooldown".to_string()),
-            Held::Maintenance(window) => Some(format!("maintenance {window}")),
-        }),
+        held_back: hold.map(held_back),
         cooldown_until: report.cooldown_until.map(Into::into),
+    }
+}
+
+fn held_back(hold: &Hold) -> String {
+    match (hold.kind, &hold.window) {
+        (_, Some(window)) => format!("maintenance {window}"),
+        (HoldType::Cooldown, _) => "cooldown".to_string(),
+        (HoldType::Cordon, _) => "cordon".to_string(),
+        (HoldType::Drain, _) => "drain".to_string(),
+        (HoldType::Window | HoldType::Other, None) => hold.text.clone(),
     }
 }
 

@@ -159,7 +159,6 @@ fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> I
         calm_since: calm_since(stored, firing).map(Into::into),
         caused_by: None,
         acknowledged: stored.acknowledged.as_ref().map(Into::into),
-        muted_by: report.as_ref().map(|report| holds::window_name(&report.hold)),
         hold: report.map(Into::into),
         told: notified.into_iter().collect(),
         why_not_notified: why_not_notified(state, stored),

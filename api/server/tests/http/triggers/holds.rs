@@ -42,7 +42,7 @@ async fn mute(fixture: &Fixture, name: &str, only: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_cordon_and_a_window_of_its_released_name_have_different_types() {
+async fn a_cordon_and_a_window_of_its_stored_name_have_different_types() {
     let fixture = plane().await;
     fixture.post("/api/v1/nodes/web01/cordon", json!({})).await;
     let end = mute(&fixture, "rscaler.cordon", "steps").await;
@@ -53,7 +53,8 @@ async fn a_cordon_and_a_window_of_its_released_name_have_different_types() {
     let mut holds = json!({});
     for entry in state["holds"].as_array().unwrap() {
         let firing = &state["firings"][entry["firing"].as_u64().unwrap() as usize];
-        assert_eq!(firing["held_back"], "maintenance rscaler.cordon");
+        let expected = if firing["node"] == "web01" { "cordon" } else { "maintenance rscaler.cordon" };
+        assert_eq!(firing["held_back"], expected);
         holds[firing["node"].as_str().unwrap()] = entry["hold"].clone();
     }
     assert_eq!(holds["web01"], json!({"type": "cordon", "text": "the host's cordon", "node": "web01"}));
@@ -68,7 +69,6 @@ async fn an_alert_and_its_incident_name_the_window_that_holds_their_messages() {
     mute(&fixture, "night", "messages").await;
     for list in ["alerts", "incidents"] {
         let answer = fixture.get(&format!("/api/v1/{list}?trigger=locked")).await;
-        assert_eq!(answer.each("muted_by"), ["night"], "{list}");
         assert_eq!(answer.each("hold")[0]["window"], "night", "{list}");
     }
 }

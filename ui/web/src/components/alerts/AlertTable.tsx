@@ -34,7 +34,7 @@ interface Props {
 /** One row for each alert. */
 export function AlertTable({ list: { items, next }, by }: Props) {
   const may = useRights();
-  const mayMute = ({ cluster, muted_by }: Alert) => !muted_by && may("operator", { cluster });
+  const mayMute = ({ cluster, hold }: Alert) => !hold && may("operator", { cluster });
   const mute = (one: Alert) =>
     mayMute(one) && (
       <MuteAlert labels={labelsToMute(one)} label={`Mute the alert ${[one.node, one.summary].join(" ").trim()}`} />
@@ -61,10 +61,10 @@ export function AlertTable({ list: { items, next }, by }: Props) {
   );
 }
 
-function State({ alert: { state, muted_by, hold } }: { alert: Alert }) {
+function State({ alert: { state, hold } }: { alert: Alert }) {
   return (
     <>
-      <Badge bare state={state} /> <MutedBy name={muted_by} hold={hold} />
+      <Badge bare state={state} /> <MutedBy name={hold?.window} hold={hold} />
     </>
   );
 }

@@ -50,7 +50,7 @@ export function WhyNotNotified({ incident }: { incident: Schemas["Incident"] | u
 
 /** Says why an open incident is silent or has not ended: the incident that causes it, its mute, or its missing readings. */
 export function OpenRemarks({ incident }: { incident: Schemas["Incident"] }) {
-  const { caused_by, muted_by, hold, unmeasured_since } = incident;
+  const { caused_by, hold, unmeasured_since } = incident;
   return (
     isOpen(incident) && (
       <>
@@ -59,7 +59,7 @@ export function OpenRemarks({ incident }: { incident: Schemas["Incident"] }) {
             caused by incident {caused_by}
           </Link>
         )}
-        <MutedBy name={muted_by} hold={hold} />
+        <MutedBy name={hold?.window} hold={hold} />
         <Unmeasured since={unmeasured_since} />
       </>
     )

@@ -63,7 +63,10 @@ it("says how to confirm a key for the backups", () => {
 
 it("lists failing receivers, incidents, what may yet fire, and last what is muted", () => {
   const known = {
-    incidents: [anIncident({ id: 1, trigger: "full", muted_by: "move" }), anIncident({ repair: "failed" })],
+    incidents: [
+      anIncident({ id: 1, trigger: "full", hold: { type: "window", text: "mute move", window: "move" } }),
+      anIncident({ repair: "failed" }),
+    ],
     troubles: [aTrouble({ check: "receivers", object: "action/chat" }), aTrouble({ trigger: null })],
     states: [trigger("calm", "ok", "web01"), trigger("soon", "pending", "web01"), trigger("full", "firing", "web02")],
   };

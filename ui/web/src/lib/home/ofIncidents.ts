@@ -11,7 +11,7 @@ const SINGLE_MAX = 3;
 
 /** A row for each incident, in their order. If the list `isCut`, there may be more than these. */
 export function ofIncidents(incidents: readonly Incident[], isCut: boolean): Concern[] {
-  return groupsOf(incidents, ({ trigger, muted_by }) => [trigger, muted_by]).flatMap((same) => {
+  return groupsOf(incidents, ({ trigger, hold }) => [trigger, hold?.type, hold?.window]).flatMap((same) => {
     const [first] = same;
     const common = { what: first.trigger, state: "firing" };
     if (same.length <= SINGLE_MAX) {
@@ -25,7 +25,7 @@ export function ofIncidents(incidents: readonly Incident[], isCut: boolean): Con
     return {
       ...common,
       ...aboutIncidents(same),
-      id: JSON.stringify(["incidents", first.trigger, first.muted_by]),
+      id: JSON.stringify(["incidents", first.trigger, first.hold?.type, first.hold?.window]),
       cause: `${isCut ? "at least " : ""}${plural(same.length, "incident")}, such as ${whatText(first)}`,
     };
   });
@@ -42,8 +42,8 @@ export function aboutIncidents(incidents: readonly [Incident, ...Incident[]]) {
     to: isSingle ? incidentPath(first.id) : list,
     act: isSingle ? "Open" : "See incidents",
     since: new Date(Math.min(...incidents.map(({ began }) => Date.parse(began)))).toISOString(),
-    // Nobody has decided that a drained host can wait.
-    muted: ofAll(({ muted_by, hold }) => (hold?.type === "drain" ? undefined : muted_by)),
+    // A drain is no mute, because nobody has decided that a drained host can wait.
+    muted: ofAll(({ hold }) => hold?.window),
     hold: ofAll(({ hold }) => hold),
     acknowledged: ofAll(({ acknowledged }) => acknowledged),
     unmeasured: ofAll(({ unmeasured_since }) => unmeasured_since),
