@@ -334,15 +334,12 @@ impl ToSchema for Text {}
 
 /// A password or key, given directly or as `{secret: NAME}`. Text that is given directly is encrypted and never
 /// returned: responses contain `{set: true}` instead, and a request that contains `{set: true}` keeps the stored value.
-/// With `{file: NAME}`, the content of the file is treated like such a text, and the caller is warned that viewers can read it.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Credential {
     /// The text itself. Only in requests.
     Text(String),
     /// The value of a secret.
     Secret(Name),
-    /// The present content of a file. Only in requests.
-    File(Name),
     /// `{set: true}`: a value is stored. In a request: keep it.
     Set,
 }
@@ -358,7 +355,6 @@ impl fmt::Debug for Credential {
         match self {
             Credential::Text(_) => f.write_str("***"),
             Credential::Secret(name) => write!(f, "Secret({name})"),
-            Credential::File(name) => write!(f, "File({name})"),
             Credential::Set => f.write_str("Set"),
         }
     }
@@ -378,11 +374,13 @@ impl Serialize for Credential {
         match self {
             Credential::Text(text) => serializer.serialize_str(text),
             Credential::Secret(name) => serializer.collect_map([("secret", name)]),
-            Credential::File(name) => serializer.collect_map([("file", name)]),
             Credential::Set => serializer.collect_map([("set", true)]),
         }
     }
 }
+
+const CREDENTIAL_FROM_FILE: &str = "a password or key can't come from a file, because every viewer can read files: store it with \
+     `rscaler secret set NAME < FILE`, write {secret: NAME} here, and delete the file";
 
 impl<'de> Deserialize<'de> for Credential {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Credential, D::Error> {
@@ -399,22 +397,17 @@ impl<'de> Deserialize<'de> for Credential {
                 let mut found = None;
                 let mut is_set = false;
                 while let Some(key) = map.next_key::<String>()? {
-                    let one = match key.as_str() {
-                        "secret" => Credential::Secret(map.next_value()?),
-                        "file" => Credential::File(map.next_value()?),
-                        "set" if map.next_value()? => {
-                            is_set = true;
-                            continue;
-                        }
+                    match key.as_str() {
+                        "secret" if found.is_none() => found = Some(Credential::Secret(map.next_value()?)),
+                        "secret" => return Err(de::Error::custom("give `secret` only once")),
+                        "file" => return Err(de::Error::custom(CREDENTIAL_FROM_FILE)),
+                        "set" if map.next_value()? => is_set = true,
                         "set" => {
                             return Err(de::Error::custom(
                                 "`set` is true or absent; `null` removes the field",
                             ));
                         }
-                        other => return Err(de::Error::unknown_field(other, &["secret", "file", "set"])),
-                    };
-                    if found.replace(one).is_some() {
-                        return Err(de::Error::custom("give `secret` or `file`, and only once"));
+                        other => return Err(de::Error::unknown_field(other, &["secret", "set"])),
                     }
                 }
                 // If a merge patch sets `{secret: NAME}`, the object still has the field `set: true` that was there
@@ -434,15 +427,9 @@ impl PartialSchema for Credential {
         let typed = string_schema()
             .write_only(true)
             .description(Some("The text itself. It is stored encrypted and never returned."));
-        let file = object_with(
-            "file",
-            string_schema(),
-            "The content that a file has now, of which a sealed copy is stored. Every viewer can read the file: prefer a secret.",
-        );
         OneOfBuilder::new()
             .item(typed)
             .item(object_with("secret", string_schema(), "The value of a secret."))
-            .item(file.deprecated(Some(utoipa::openapi::Deprecated::True)))
             .item(object_with("set", set, "A value is stored, but not returned. In a request: keep it."))
             .description(Some("A password or a key."))
             .into()
@@ -543,11 +530,9 @@ mod tests {
         let read = |json: &str| serde_json::from_str::<Credential>(json);
         assert_eq!(format!("{:?}", read("\"hush\"").unwrap()), "***");
         let name = |text: &str| Name::new(text).unwrap();
-        for (json, credential) in [
-            ("{\"secret\":\"a\"}", Credential::Secret(name("a"))),
-            ("{\"file\":\"a\"}", Credential::File(name("a"))),
-            ("{\"set\":true}", Credential::Set),
-        ] {
+        for (json, credential) in
+            [("{\"secret\":\"a\"}", Credential::Secret(name("a"))), ("{\"set\":true}", Credential::Set)]
+        {
             assert_eq!(read(json).unwrap(), credential);
             assert_eq!(serde_json::to_string(&credential).unwrap(), json);
         }
@@ -557,7 +542,8 @@ mod tests {
             ("{}", "is empty"),
             ("{\"set\":false}", "`set` is true or absent"),
             ("{\"secret\":\"a\",\"secret\":\"b\"}", "once"),
-            ("{\"secret\":\"a\",\"file\":\"b\"}", "only once"),
+            ("{\"file\":\"a\"}", "write {secret: NAME} here"),
+            ("{\"set\":true,\"file\":\"a\"}", "write {secret: NAME} here"),
         ] {
             let error = read(json).unwrap_err().to_string();
             assert!(error.contains(says), "{json}: {error}");

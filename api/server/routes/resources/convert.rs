@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use rscaler_command::{Change, Expect};
-use rscaler_model::{Counter, File, Kind, Name, Object, Spec};
+use rscaler_model::{Counter, CounterSource, Kind, Name, Object, Parse, Spec};
 use serde_json::Value;
 
 use super::credentials::Sealer;
@@ -60,6 +60,7 @@ pub(super) async fn prepare(
 ) -> Result<Prepared, Problem> {
     match fields {
         Fields::Ready(spec) => {
+            check_parse(&spec, existing)?;
             check_dashboard_level(ctx, &spec)?;
             let overlap = spec.get::<Counter>().and_then(|counter| overlap_of(ctx, beside, name, counter));
             let mut warnings = surprises::warnings(&spec);
@@ -69,8 +70,7 @@ pub(super) async fn prepare(
         }
         Fields::Credentials(convert) => {
             let keyring = ctx.handle().keyring();
-            let find_file = |file: &Name| future_file(ctx, beside, file);
-            let mut sealer = Sealer::new(&keyring, kind, name, existing, &find_file);
+            let mut sealer = Sealer::new(&keyring, kind, name, existing);
             let spec = convert(&mut |field, given| sealer.seal(field, given))?;
             Ok(Prepared { spec, keeps: sealer.keeps, token: None, warnings: sealer.warnings })
         }
@@ -104,6 +104,20 @@ fn check_dashboard_level(ctx: &Context, spec: &Spec) -> Result<(), Problem> {
     Ok(ctx.handle().read(|state| state.check_level(level))?)
 }
 
+/// Only a counter that has `parse: prometheus` may keep it. Converting such a counter would rename its series, and so break its triggers.
+fn check_parse(spec: &Spec, existing: Option<&Object>) -> Result<(), Problem> {
+    if joins_labels(spec) && !existing.is_some_and(|object| joins_labels(&object.spec)) {
+        let detail = "write `parse: metrics` to read Prometheus's text format. Only a counter that has `prometheus` already can keep it";
+        return Err(Problem::field("/parse", detail));
+    }
+    Ok(())
+}
+
+fn joins_labels(spec: &Spec) -> bool {
+    let source = spec.get::<Counter>().map(|counter| &counter.source);
+    matches!(source, Some(CounterSource::Ssh(ssh)) if ssh.parse == Parse::Prometheus)
+}
+
 /// Compares a counter with the others, as they will be once `documents` are applied.
 fn overlap_of(ctx: &Context, documents: &[Wanted], name: &Name, counter: &Counter) -> Option<String> {
     if !overlap::is_possible(counter) {
@@ -129,13 +143,4 @@ fn overlap_of(ctx: &Context, documents: &[Wanted], name: &Name, counter: &Counte
         let kept = kept.filter_map(|(other, object)| Some((other, object.spec.get::<Counter>()?)));
         overlap::warning(counter, kept.chain(future.iter().map(|(other, counter)| (*other, &**counter))))
     })
-}
-
-/// A file as it will be once `documents` are applied.
-fn future_file(ctx: &Context, documents: &[Wanted], name: &Name) -> Option<File> {
-    let document = documents.iter().find(|document| document.kind == Kind::File && document.name == *name);
-    match document.map(|document| read(Kind::File, document.body.clone())) {
-        Some(Ok(Draft { spec: Fields::Ready(Spec::File(file)), .. })) => Some(file),
-        _ => ctx.handle().read(|state| state.spec(Kind::File, name)?.get::<File>().cloned()),
-    }
 }

@@ -1,7 +1,7 @@
 //! Encrypts the passwords and keys of an object before it is submitted to the log.
 
 use rscaler_model::secrets::Keyring;
-use rscaler_model::{File, Kind, Name, Object, Spec};
+use rscaler_model::{Kind, Name, Object, Spec};
 
 use rscaler_types::Credential;
 use rscaler_types::Problem;
@@ -12,10 +12,9 @@ pub(super) struct Sealer<'a> {
     kind: Kind,
     name: &'a Name,
     present: Vec<(&'static str, &'a rscaler_model::Credential)>,
-    find_file: &'a dyn Fn(&Name) -> Option<File>,
     /// Whether a credential of the present object was kept.
     pub(super) keeps: bool,
-    /// Warnings about credentials that are empty or were copied from a file.
+    /// Warnings about credentials that are empty.
     pub(super) warnings: Vec<String>,
 }
 
@@ -26,10 +25,9 @@ impl<'a> Sealer<'a> {
         kind: Kind,
         name: &'a Name,
         existing: Option<&'a Object>,
-        find_file: &'a dyn Fn(&Name) -> Option<File>,
     ) -> Sealer<'a> {
         let present = existing.map_or_else(Vec::new, |object| object.spec.credentials());
-        Sealer { keyring, kind, name, present, find_file, keeps: false, warnings: Vec::new() }
+        Sealer { keyring, kind, name, present, keeps: false, warnings: Vec::new() }
     }
 
     /// Returns the value to store for the credential in `field`.
@@ -51,7 +49,6 @@ impl<'a> Sealer<'a> {
                 });
             }
             Credential::Text(text) => text,
-            Credential::File(file) => self.copy(field, &file)?,
         };
         if let Some(detail) = why_invalid(self.kind, field, &text) {
             return Err(Problem::field(format!("/{field}"), detail));
@@ -72,20 +69,6 @@ impl<'a> Sealer<'a> {
         }
         let sealed = self.keyring.seal(&path, text.as_bytes()).map_err(|error| Problem::internal(&error))?;
         Ok(Some(rscaler_model::Credential::Sealed(sealed)))
-    }
-
-    /// Copies the text of a file into a credential. A reference to the file can't be stored instead, because credentials are always
-    /// encrypted.
-    fn copy(&mut self, field: &str, file: &Name) -> Result<String, Problem> {
-        let wrong = |detail: String| Problem::field(format!("/{field}"), detail);
-        let found = (self.find_file)(file).ok_or_else(|| wrong(format!("there is no file `{file}`")))?;
-        let text = str::from_utf8(&found.content).map_err(|_| wrong(format!("file `{file}` is not text")))?;
-        self.warnings.push(format!(
-            "{} `{}`: `{field}` is a sealed copy of a file, and does not follow its changes; every viewer can read \
-             file `{file}`, so delete it and keep the value as a secret (`rscaler secret set NAME < FILE`)",
-            self.kind, self.name
-        ));
-        Ok(text.to_string())
     }
 }
 

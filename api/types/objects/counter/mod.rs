@@ -59,7 +59,8 @@ pub struct SshCounter {
     /// The script that runs on the host and prints the value. It is run by `sh`, unless its first line names another program, such as
     /// `#!/bin/bash`.
     pub script: Text,
-    /// How to read the script's output. `number`, the default, takes output that is one number.
+    /// How to read the script's output. `number`, the default, takes output that is one number. `metrics` reads Prometheus's text format.
+    /// `prometheus` joins each line's name and labels into the label `instance`, and is refused unless the counter has it already.
     #[serde(default)]
     pub parse: Parse,
 }
@@ -124,7 +125,7 @@ pub enum Parse {
     Json,
     /// Performance data of a Nagios plugin, after the `|`. The exit code becomes a series, too.
     Nagios,
-    /// The Prometheus text format. Labels become the instance.
+    /// The Prometheus text format. Labels become the instance. Only stored counters have it.
     Prometheus,
     /// The numbers that the named groups of this regular expression match. The name of the group becomes the instance;
     /// the group `value` has none.
@@ -160,7 +161,7 @@ impl<'de> Deserialize<'de> for Parse {
         impl<'de> Visitor<'de> for ParseVisitor {
             type Value = Parse;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("one of number, pairs, json, nagios, prometheus, metrics, {regex: \"...\"}")
+                f.write_str("one of number, pairs, json, nagios, metrics, {regex: \"...\"}")
             }
             fn visit_str<E: de::Error>(self, text: &str) -> Result<Parse, E> {
                 let found = PLAIN.into_iter().find(|(name, _)| *name == text).map(|(_, parse)| parse);
