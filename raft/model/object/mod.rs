@@ -200,6 +200,11 @@ impl Kind {
         self.info().names[0]
     }
 
+    /// The word for this kind in a sentence: "host" for `node`, and otherwise its name in documents.
+    pub fn noun(self) -> &'static str {
+        if self == Kind::Node { "host" } else { self.as_str() }
+    }
+
     /// The name in URLs, such as `ssh-profiles`.
     pub fn plural(self) -> &'static str {
         self.info().names[1]
