@@ -1,4 +1,4 @@
-# Builds the packages for a version tag, such as v0.5.0, and attaches them to the release of that tag.
+# Builds the packages for a version tag, such as v0.6.0, and attaches them to the release of that tag.
 name: release
 
 on:

@@ -16,7 +16,7 @@ use serde_json::{Map, Value, json};
 
 use self::answers::{assert_answers, lost};
 use self::services::Services;
-use rscaler_test_support::plane::{Plane, STARTING, binary};
+use rscaler_test_support::plane::{Plane, STARTING, binary, http_client};
 use rscaler_test_support::wait::until;
 
 #[derive(Deserialize)]
@@ -52,6 +52,17 @@ struct Release {
     recovery_key: Option<String>,
     #[serde(default)]
     plans: Vec<RecordedPlan>,
+    #[serde(default)]
+    refusals: Vec<RecordedRefusal>,
+}
+
+/// A request with an idempotency key. The release refused it because an object was missing, which was created afterwards.
+#[derive(Deserialize)]
+struct RecordedRefusal {
+    path: String,
+    request: Value,
+    key: String,
+    missing: String,
 }
 
 /// A request for the plan of a rollback or promotion, and the release's answer.
@@ -175,6 +186,19 @@ impl Release {
         }
     }
 
+    /// These requests are valid by now, so only their stored outcomes can refuse them.
+    async fn refusals_are_repeated_in(&self, plane: &Plane) {
+        let http = http_client().build().unwrap();
+        for refusal in &self.refusals {
+            let url = format!("{}/api/v1/{}", plane.peers[0].url(), refusal.path);
+            let request = http.post(url).bearer_auth(&plane.token).header("Idempotency-Key", &refusal.key);
+            let answer = request.json(&refusal.request).send().await.unwrap();
+            let status = answer.status();
+            let problem = answer.text().await.unwrap();
+            assert!(status.is_client_error() && problem.contains(&refusal.missing), "{status} {problem}");
+        }
+    }
+
     /// No answer shows the dependent rows of a deleted object, until an undo brings them back.
     async fn deletions_are_undone_in(&self, plane: &Plane) {
         for object in &self.deleted {
@@ -234,6 +258,7 @@ impl Release {
         }
         self.works_in(&mut plane).await;
         self.plans_are_the_same_in(&plane).await;
+        self.refusals_are_repeated_in(&plane).await;
 
         announce("the work that was open goes on");
         if let Some(services) = &self.services {
