@@ -8,7 +8,7 @@ use crate::{Change, Command, FilePut};
 use rscaler_model::{Kind, Name, PeerId, RunId, stored};
 use rscaler_series::QuotaExceeded;
 
-/// The result of applying a proposal, the same on every peer.
+/// The result of applying a proposal. It is the same on every peer, except for the wording of refusals.
 pub type Outcome = Result<Reply, Rejection>;
 
 /// The result of a command that was accepted.
@@ -94,7 +94,7 @@ pub enum Effect {
     Deleted,
 }
 
-/// Why a command was refused. It is a result of applying the command, so it is the same on every peer.
+/// Why a command was refused. Its sentences are for people, and may differ between the versions of peers.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
@@ -148,7 +148,7 @@ impl Rejection {
     /// A refusal lists at most this many fields.
     const FIELDS_MAX: usize = 100;
     /// Each text in a refusal is truncated to this many bytes.
-    const TEXT_BYTES_MAX: usize = 2 << 10;
+    pub const TEXT_BYTES_MAX: usize = 2 << 10;
 
     /// Truncates the refusal to the limits above, because it is sent to the client and stored. Its texts may quote large values.
     pub fn bounded(mut self) -> Rejection {

@@ -33,7 +33,7 @@ impl ObjectContent for File {
         errors.require(
             self.content.len() <= File::BYTES_MAX,
             "/content",
-            "a file takes at most 8 MiB: put larger things where nodes can fetch them",
+            "a file takes at most 8 MiB: put larger things where hosts can fetch them",
         );
     }
 }

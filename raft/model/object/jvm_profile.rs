@@ -14,7 +14,7 @@ pub struct JvmProfile {
     /// The port of the JMX agent, or of Jolokia, on the node.
     pub port: Option<u16>,
     /// The whole URL, in place of `port`: `service:jmx:rmi:///jndi/rmi://HOST:PORT/NAME`, or `http://HOST:PORT/PATH` for
-    /// Jolokia. `{host}` is replaced by the node's host name.
+    /// Jolokia. `{host}` is replaced by each host's hostname.
     pub url: Option<String>,
     /// The user name for JMX or Jolokia.
     pub user: Option<String>,
@@ -28,7 +28,7 @@ pub struct JvmProfile {
     /// The password of the trust store, for PKCS #12 and JKS.
     pub trust_store_password: Option<Credential>,
     /// The DNS name that the certificate must have, if it differs from the host of the connection. `{host}` is replaced by
-    /// the node's host name.
+    /// each host's hostname.
     pub tls_server_name: Option<String>,
     /// The protocol, and whether it goes through SSH.
     pub transport: JvmTransport,
@@ -168,7 +168,7 @@ impl ObjectContent for JvmProfile {
                     };
                     errors.fail(
                         "/url",
-                        format!("write it as `{form}`; `{{host}}` stands for the node's host name"),
+                        format!("write it as `{form}`; `{{host}}` stands for each host's hostname"),
                     );
                 }
             }
@@ -195,7 +195,7 @@ impl ObjectContent for JvmProfile {
             errors.require(
                 is_dns_name(&name.replace("{host}", "host")),
                 "/tls_server_name",
-                "a DNS name such as `jmx.example.org`; `{host}` stands for the node's host name",
+                "a DNS name such as `jmx.example.org`; `{host}` stands for each host's hostname",
             );
         }
     }

@@ -112,7 +112,7 @@ impl ObjectContent for Schedule {
         Step::check_all(&self.steps, errors);
         for (position, Step { target, .. }) in self.steps.iter().enumerate() {
             let pointer = format!("/steps/{position}/target");
-            let detail = "no node fires in a schedule: write `cluster`, `{node: NAME}` or a selector";
+            let detail = "no host fires in a schedule: write `cluster`, `{node: NAME}` or a selector";
             errors.require(!target.needs_run_node(), &pointer, detail);
             errors.require(
                 !target.needs_run_cluster() || self.cluster.is_some(),

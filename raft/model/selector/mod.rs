@@ -159,12 +159,12 @@ impl NodeSelector {
         errors.require(
             !is_empty,
             pointer,
-            "give `cluster`, `nodes` or `labels`; `*` as a node stands for all",
+            "give `cluster`, `nodes` or `labels`; `*` as a host stands for all",
         );
         errors.require(
             names.len() <= PARTS_MAX && names.iter().all(|name| is_name_pattern(name)),
             &format!("{pointer}/nodes"),
-            "give up to 32 names of nodes; they may contain `*` and `?`",
+            "give up to 32 names of hosts; they may contain `*` and `?`",
         );
         let fits = labels.0.len() <= PARTS_MAX && labels.to_string().len() <= PARTS_MAX * PART_BYTES_MAX;
         errors.require(fits, &format!("{pointer}/labels"), "give up to 32 short conditions");

@@ -92,7 +92,7 @@ fn check_series_count(count: usize, limits: &Limits) -> Result<(), Error> {
         "the number of series in a query",
         limits.series as u64,
         count as u64,
-        "name the nodes or the instance, or ask for a shorter range if nodes come and go",
+        "name the hosts or the instance, or ask for a shorter range if hosts come and go",
     )
 }
 

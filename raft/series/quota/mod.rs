@@ -101,12 +101,12 @@ pub enum QuotaExceeded {
     /// The series together have reached [`MEMORY_MAX`] or [`INDEX_MAX`].
     #[error(
         "all series together have reached their memory limit, by default 2 GiB and 3 GiB for the index of their blocks: raise the \
-         setting `series_max`, delete counters or nodes, read fewer instances, or shorten `keep_raw`"
+         setting `series_max`, delete counters or hosts, read fewer instances, or shorten `keep_raw`"
     )]
     Memory,
     /// The node has reached [`Quotas::node`], or the client or counter has reached its share of that quota.
     #[error(
-        "the node or cluster has too many live series. One counter or client may have `series_per_node`, and less if others have many \
+        "the host or cluster has too many live series. One counter or client may have `series_per_node`, and less if others have many \
          there, or of 16384 if the control plane is three quarters full: raise the setting, or read or push fewer instances"
     )]
     Node,

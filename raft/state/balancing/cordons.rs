@@ -45,7 +45,7 @@ impl State {
         reason: &str,
         length: Option<Duration>,
     ) -> Outcome {
-        let cluster = self.node(node).ok_or_else(|| Rejection::not_found("node", node))?.cluster.clone();
+        let cluster = self.node(node).ok_or_else(|| Rejection::not_found("host", node))?.cluster.clone();
         let now = self.globals.clock.wall;
         let cordon = Cordon {
             by: origin.actor.clone(),
@@ -80,7 +80,7 @@ impl State {
     }
 
     pub(crate) fn uncordon_node(&mut self, origin: &Origin, node: &Name) -> Outcome {
-        let cluster = self.node(node).ok_or_else(|| Rejection::not_found("node", node))?.cluster.clone();
+        let cluster = self.node(node).ok_or_else(|| Rejection::not_found("host", node))?.cluster.clone();
         let is_out = self.cordon(node).is_some() || self.balancing.host(node).stranding.is_some();
         if self.cordon(node).is_some() {
             self.end_cordon(origin.clone(), node, None);

@@ -4,7 +4,7 @@ pub(crate) mod old_forms;
 mod predicates;
 
 use crate::{State, triggers};
-use rscaler_model::level;
+use rscaler_model::{Kind, level};
 
 impl State {
     /// Adapts the state when the level in the log has just risen from `before`.
@@ -14,5 +14,12 @@ impl State {
         }
         triggers::frozen::upgrade(self, before);
         crate::releases::frozen::upgrade(self, before);
+        // The size of a remembered refusal depends on the level.
+        self.index_requests();
+    }
+
+    /// The word for a kind in a refusal. `apply` stores some refusals, such as that of a trigger's run, so old logs must get the old word.
+    pub(crate) fn noun(&self, kind: Kind) -> &'static str {
+        if kind == Kind::Node && self.level_in_log() >= level::FREE_WORDING { "host" } else { kind.as_str() }
     }
 }

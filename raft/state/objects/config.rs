@@ -130,20 +130,20 @@ impl State {
                     if self.node(name).is_none() && self.machine(name).is_some() =>
                 {
                     return Err(Rejection::conflict(format!(
-                        "the name `{name}` is reserved for a node that is being deployed"
+                        "the name `{name}` is reserved for a host that is being deployed"
                     )));
                 }
                 Change::Put { name, spec: Spec::Node(node), .. }
                     if self.machine(name).is_some_and(|machine| machine.cluster != node.cluster) =>
                 {
                     return Err(Rejection::conflict(format!(
-                        "node `{name}` was deployed for its cluster, and can't move to `{}`: deploy another one there",
+                        "host `{name}` was deployed for its cluster, and can't move to `{}`: deploy another one there",
                         node.cluster
                     )));
                 }
                 Change::Delete { kind: Kind::Node, name, .. } if self.machine(name).is_some() => {
                     return Err(Rejection::conflict(format!(
-                        "node `{name}` has a machine that rscaler has made: remove both with `rscaler run --node {name} --action ACTION`, where ACTION is of type remove-node"
+                        "host `{name}` has a machine that rscaler has made: remove both with `rscaler run --node {name} --action ACTION`, where ACTION is of type remove-node"
                     )));
                 }
                 _ => {}
@@ -259,11 +259,12 @@ impl State {
             if draft.changed.contains_key(&key) {
                 return Err(Rejection::conflict(format!(
                     "{} `{}` is changed twice in one request",
-                    key.0, key.1
+                    self.noun(key.0),
+                    key.1
                 )));
             }
             let before = self.objects.by_name.get(&key).map(Arc::clone);
-            check_expectation(&key, before.as_deref(), expect)?;
+            check_expectation(self.noun(key.0), &key.1, before.as_deref(), expect)?;
             let (after, effect) = match change {
                 Change::Put { spec, labels, description, .. } => {
                     let meta =
@@ -272,7 +273,7 @@ impl State {
                 }
                 Change::Delete { kind, name, .. } => {
                     if before.is_none() {
-                        return Err(Rejection::not_found(kind, name));
+                        return Err(Rejection::not_found(self.noun(*kind), name));
                     }
                     (None, Effect::Deleted)
                 }
@@ -338,6 +339,7 @@ impl State {
         if !errors.is_empty() {
             let first = &errors[0];
             let (kind, name) = &keys[first.document as usize];
+            let kind = self.noun(*kind);
             let more =
                 if errors.len() > 1 { format!(" (and {} more)", errors.len() - 1) } else { String::new() };
             return Err(Rejection {
@@ -376,7 +378,7 @@ impl State {
         for (kind, name, object) in all {
             for (referred, _) in object.spec.references() {
                 if gone.contains(&referred) && !versioned::goes_with_host(self, &object.spec) {
-                    users.entry(referred).or_default().push(format!("{kind} `{name}`"));
+                    users.entry(referred).or_default().push(format!("{} `{name}`", self.noun(kind)));
                 }
             }
             if let Spec::Node(node) = &object.spec
@@ -384,14 +386,14 @@ impl State {
                 && let Some(jvm) = validate::jvm_out_of_reach(draft, node)
             {
                 return Err(Rejection::conflict(format!(
-                    "jvm-profile `{jvm}` goes over SSH, and node `{name}`, which has such a JVM, has no ssh_profile"
+                    "jvm-profile `{jvm}` goes over SSH, and host `{name}`, which has such a JVM, has no ssh_profile"
                 )));
             }
             if let Spec::SshProfile(profile) = &object.spec
                 && let Some(jump) = profile.jump.as_ref().filter(|jump| bare.contains(jump))
             {
                 return Err(Rejection::conflict(format!(
-                    "ssh-profile `{name}` jumps through node `{jump}`, which needs an ssh_profile for that"
+                    "ssh-profile `{name}` jumps through host `{jump}`, which needs an ssh_profile for that"
                 )));
             }
             if let Spec::RemoteStore(store) = &object.spec
@@ -421,6 +423,7 @@ impl State {
             }
         }
         let Some(((kind, name), by)) = users.into_iter().next() else { return Ok(()) };
+        let kind = self.noun(kind);
         let shown: Vec<&str> = by.iter().take(10).map(String::as_str).collect();
         let more = if by.len() > shown.len() {
             format!(" and {} more", by.len() - shown.len())
@@ -634,11 +637,11 @@ fn all_of(kind: Kind) -> (Bound<(Kind, Name)>, Bound<(Kind, Name)>) {
 }
 
 pub(crate) fn check_expectation(
-    key: &(Kind, Name),
+    kind: &str,
+    name: &Name,
     before: Option<&Object>,
     expect: Expect,
 ) -> Result<(), Rejection> {
-    let (kind, name) = key;
     match (expect, before) {
         (Expect::Any, _) | (Expect::Absent, None) | (Expect::Present, Some(_)) => Ok(()),
         (Expect::Absent, Some(_)) => Err(Rejection::conflict(format!("there is a {kind} `{name}` already"))),

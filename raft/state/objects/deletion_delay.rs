@@ -146,13 +146,16 @@ mod tests {
 
     #[test]
     fn a_longer_retention_reaches_into_the_past_until_a_sample_has_expired() {
+        use rscaler_model::level::{FEATURE_LEVEL, INCIDENTS};
+
         const KEPT_SECS: i64 = 15 * 86_400;
-        for (case, mut driver, oldest_secs, accepted) in [
-            ("no samples", Driver::with_peers(1), None, 1),
-            ("all are kept", Driver::with_peers(1), Some(100 - KEPT_SECS), 1),
-            ("one has expired", Driver::with_peers(1), Some(5 - KEPT_SECS), 0),
-            ("older peers", Driver::at_level(rscaler_model::level::INCIDENTS, 1), None, 0),
+        for (case, level, oldest_secs, accepted) in [
+            ("no samples", FEATURE_LEVEL, None, 1),
+            ("all are kept", FEATURE_LEVEL, Some(100 - KEPT_SECS), 1),
+            ("one has expired", FEATURE_LEVEL, Some(5 - KEPT_SECS), 0),
+            ("an old log", INCIDENTS, None, 0),
         ] {
+            let mut driver = Driver::at_level(level, 1);
             driver.fleet(&["web01", "web02"]);
             if let Some(secs) = oldest_secs {
                 assert_eq!(driver.push(&[("web01", secs, 1.0)]), 1, "{case}");

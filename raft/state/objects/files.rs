@@ -32,7 +32,7 @@ impl State {
         let fits = self.check_growth(before, file_bytes(file));
         let row = self.objects.by_name.row_mut(&key);
         let before = row.as_ref().map(|row| &**row.value());
-        check_expectation(&key, before, *expect)?;
+        check_expectation(Kind::File.as_str(), name, before, *expect)?;
         if file.content.len() > File::BYTES_MAX {
             return Err(too_large(name));
         }

@@ -52,10 +52,10 @@ impl State {
     }
 
     pub(crate) fn record_host_key(&mut self, node: &Name, path: &HostPath, key: &str) -> Outcome {
-        let now = self.host_path(node).ok_or_else(|| Rejection::not_found("node", node))?;
+        let now = self.host_path(node).ok_or_else(|| Rejection::not_found("host", node))?;
         if now != *path {
             return Err(Rejection::conflict(format!(
-                "node `{node}` has another address or other jump hosts now"
+                "host `{node}` has another address or other jump hosts now"
             )));
         }
         let known = self.host_keys_at(path);
@@ -72,7 +72,7 @@ impl State {
     }
 
     pub(crate) fn set_host_keys(&mut self, origin: &Origin, node: &Name, keys: &[String]) -> Outcome {
-        let path = self.host_path(node).ok_or_else(|| Rejection::not_found("node", node))?;
+        let path = self.host_path(node).ok_or_else(|| Rejection::not_found("host", node))?;
         if keys.len() > HOST_KEYS_MAX || keys.iter().any(|key| key.len() > 4096) {
             return Err(State::too_many(format!("at most {HOST_KEYS_MAX} keys of up to 4096 bytes")));
         }

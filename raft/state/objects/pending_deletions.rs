@@ -112,6 +112,7 @@ impl State {
         for (kind, name) in created {
             work += self.pending_deletion_of(*kind, name);
             if work > WORK_MAX {
+                let kind = self.noun(*kind);
                 let message = format!(
                     "{kind} `{name}` was deleted a moment ago, and what belonged to it is still being deleted: try again in some seconds"
                 );

@@ -56,7 +56,7 @@ pub(crate) fn object(
             continue;
         }
         if draft.get(kind, &referred).is_none() {
-            errors.fail(&pointer, Missing { kind, name: referred }.to_string());
+            errors.fail(&pointer, Missing { kind: draft.state().noun(kind), name: referred }.to_string());
         }
     }
     for (field, credential) in object.spec.credentials() {
@@ -107,11 +107,11 @@ pub(crate) fn object(
 /// Why the jump hosts of an SSH profile can't be used.
 #[derive(Debug, thiserror::Error)]
 enum JumpError {
-    #[error("its jump hosts form a loop at node `{0}`")]
+    #[error("its jump hosts form a loop at host `{0}`")]
     Loop(Name),
     #[error("more than {JUMPS_MAX} jumps")]
     TooMany,
-    #[error("node `{0}`, through which it jumps, has no ssh_profile")]
+    #[error("host `{0}`, through which it jumps, has no ssh_profile")]
     NoProfile(Name),
 }
 

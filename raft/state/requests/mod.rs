@@ -11,6 +11,8 @@
 //!
 //! A client may take as much of a pool as is still free. So a single client can fill only half of it, and the next one
 //! finds room.
+//!
+//! The sentences of a refusal count neither for the state's digest nor for a share, so a later version may reword them.
 
 mod tables;
 
@@ -23,8 +25,8 @@ pub(super) use tables::Tables;
 
 use super::State;
 use crate::limits;
-use rscaler_command::{Outcome, Proposal, Rejection, RejectionKind};
-use rscaler_model::{Actor, Elapsed, RequestId, stored};
+use rscaler_command::{Outcome, Proposal, Rejection, RejectionKind, Reply};
+use rscaler_model::{Actor, Elapsed, RequestId, level, stored};
 
 /// How many bytes an outcome takes in addition to its encoded form.
 const ROW_BYTES: usize = 320;
@@ -37,6 +39,30 @@ pub(super) struct CachedOutcome {
     pub(super) at: Elapsed,
     pub(super) actor: Actor,
     pub(super) outcome: Outcome,
+}
+
+impl CachedOutcome {
+    /// The sentences of its refusals.
+    fn sentences(&mut self) -> impl Iterator<Item = &mut String> {
+        let refusals: Vec<&mut Rejection> = match &mut self.outcome {
+            Err(refusal) => vec![refusal],
+            Ok(Reply::Files(results)) => {
+                results.iter_mut().flat_map(|result| result.as_mut().err()).collect()
+            }
+            Ok(_) => Vec::new(),
+        };
+        refusals.into_iter().flat_map(|refusal| {
+            refusal.fields.iter_mut().map(|field| &mut field.detail).chain([&mut refusal.message])
+        })
+    }
+}
+
+/// Empties the sentences in an encoded row of the remembered outcomes.
+pub(crate) fn without_sentences(row: &[u8]) -> Vec<u8> {
+    let mut remembered: CachedOutcome =
+        rscaler_codec::decode_plain(row).expect("the table has encoded this row");
+    remembered.sentences().for_each(String::clear);
+    rscaler_codec::encode_plain(&remembered)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -91,11 +117,17 @@ impl Pool {
     }
 }
 
-fn size(remembered: &CachedOutcome) -> u64 {
-    (rscaler_codec::size_plain(remembered) + ROW_BYTES) as u64
-}
-
 impl State {
+    /// How much of a share an outcome takes. Each sentence counts with the greatest length that it may have.
+    fn outcome_bytes(&self, remembered: &CachedOutcome) -> u64 {
+        let mut counted = remembered.clone();
+        let mut sentences = 0;
+        if self.level_in_log() >= level::FREE_WORDING {
+            sentences = counted.sentences().map(String::clear).count();
+        }
+        (rscaler_codec::size_plain(&counted) + sentences * Rejection::TEXT_BYTES_MAX + ROW_BYTES) as u64
+    }
+
     /// Refuses a request that reuses the `Idempotency-Key` of a different request. The stored outcome of the earlier request would be a
     /// wrong answer.
     pub(super) fn check_key_reuse(&self, request: RequestId) -> Result<(), Rejection> {
@@ -159,7 +191,7 @@ impl State {
 
     fn index_request(&mut self, request: RequestId, remembered: &CachedOutcome) {
         let pool = Pool::of(request, &remembered.actor);
-        let bytes = size(remembered);
+        let bytes = self.outcome_bytes(remembered);
         self.requests.dedup.expiry.insert((remembered.at + pool.kept_for().0, request));
         *self.requests.dedup.bytes.entry(pool).or_default() += bytes;
         let share = self.requests.dedup.shares.entry((pool, remembered.actor.clone())).or_default();
@@ -170,7 +202,7 @@ impl State {
     fn forget_request(&mut self, request: RequestId) {
         let Some(remembered) = self.requests.by_id.remove(&request) else { return };
         let pool = Pool::of(request, &remembered.actor);
-        let bytes = size(&remembered);
+        let bytes = self.outcome_bytes(&remembered);
         self.requests.dedup.expiry.remove(&(remembered.at + pool.kept_for().0, request));
         if let Some(taken) = self.requests.dedup.bytes.get_mut(&pool) {
             *taken -= bytes;
@@ -206,5 +238,66 @@ impl State {
     /// How many bytes the remembered outcomes take.
     pub(super) fn request_bytes(&self) -> u64 {
         Pool::EACH.iter().filter_map(|pool| self.requests.dedup.bytes.get(pool)).sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_command::{Change, Command, Expect, FieldError, Stored};
+    use rscaler_model::Kind;
+
+    use super::*;
+    use crate::testing::{Driver, name};
+
+    fn proposal(request: u128) -> Proposal {
+        let change = Change::Delete { kind: Kind::Node, name: name("web01"), expect: Expect::Any };
+        let origin = Actor::User(name("ada")).into();
+        Proposal {
+            request: Some(RequestId::named(request, 0)),
+            origin,
+            command: Command::Configure(vec![change]),
+        }
+    }
+
+    /// The digest and the counted bytes of a state that remembers this outcome.
+    fn remembering(outcome: Outcome) -> ([u8; 32], u64) {
+        let mut driver = Driver::new();
+        driver.state.remember(RequestId::named(1, 0), &proposal(1), outcome);
+        (driver.state.digest(), driver.state.request_bytes())
+    }
+
+    fn refusal(kind: RejectionKind, pointer: &str, sentence: &str) -> Rejection {
+        let field = FieldError { document: 0, pointer: pointer.to_string(), detail: sentence.to_string() };
+        Rejection { kind, message: sentence.to_string(), fields: vec![field] }
+    }
+
+    #[test]
+    fn peers_that_word_a_refusal_differently_have_the_same_digest_and_shares() {
+        let short = refusal(RejectionKind::Invalid, "/name", "no");
+        let long = refusal(RejectionKind::Invalid, "/name", &"certainly not ".repeat(100));
+        assert_eq!(remembering(Err(short.clone())), remembering(Err(long.clone())));
+        let of_file = |refusal| Ok(Reply::Files(vec![Err::<Stored, _>(refusal)]));
+        assert_eq!(remembering(of_file(short)), remembering(of_file(long)));
+    }
+
+    #[test]
+    fn the_kind_and_the_fields_of_a_refusal_count_for_the_digest() {
+        let digest = |kind, pointer| remembering(Err(refusal(kind, pointer, "no"))).0;
+        assert_ne!(digest(RejectionKind::Invalid, "/name"), digest(RejectionKind::Conflict, "/name"));
+        assert_ne!(digest(RejectionKind::Invalid, "/name"), digest(RejectionKind::Invalid, "/port"));
+    }
+
+    #[test]
+    fn a_refusal_from_before_the_upgrade_is_repeated_and_counts_the_same_after_a_restart() {
+        let mut driver = Driver::at_level(level::FREE_WORDING - 1, 1);
+        let before = driver.propose(proposal(1)).unwrap_err();
+        assert_eq!(before.message, "there is no node `web01`");
+        driver.use_level();
+        let counted = driver.state.request_bytes();
+        driver.restart();
+        assert_eq!(driver.state.request_bytes(), counted);
+        assert_eq!(driver.propose(proposal(1)), Err(before));
+        assert_eq!(driver.propose(proposal(2)).unwrap_err().message, "there is no host `web01`");
     }
 }

@@ -46,7 +46,7 @@ impl State {
             Target::OtherNodes => "other-nodes",
             _ => "firing-node",
         };
-        Err(wrong_node(format!("`{target}` needs a node: step {} acts there", position + 1)))
+        Err(wrong_node(format!("`{target}` needs a host: step {} acts there", position + 1)))
     }
 
     fn step_acts_on_run_node(&self, step: &Step) -> bool {
@@ -85,7 +85,7 @@ pub(super) fn alerts_by_hand(
     }
     let steps = state.steps_behind(&trigger.steps, trigger.job.as_ref());
     if steps.iter().any(|step| state.reads_labels(step)) {
-        let place = node.map(|node| format!(" on `{node}`")).unwrap_or(" without a node".to_string());
+        let place = node.map(|node| format!(" on `{node}`")).unwrap_or(" without a host".to_string());
         return Err(Rejection::conflict(format!(
             "its steps need the labels of an alert, and none of `{name}` fires{place}"
         )));

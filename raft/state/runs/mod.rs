@@ -58,7 +58,7 @@ impl State {
             return Err(Rejection::new(RejectionKind::Invalid, format!("a run has 1 to {STEPS_MAX} steps")));
         }
         if start.steps.iter().any(|step| !has_valid_node_count(&step.target)) {
-            let message = format!("a step names 1 to {} nodes", Target::NODES_MAX);
+            let message = format!("a step names 1 to {} hosts", Target::NODES_MAX);
             return Err(Rejection::new(RejectionKind::Invalid, message));
         }
         let mut steps = Vec::new();
@@ -114,7 +114,9 @@ impl State {
 
     pub(super) fn checked_scope(&self, mut scope: Scope) -> Result<Scope, Rejection> {
         if let Some(name) = &scope.node {
-            let Some(node) = self.node(name) else { return Err(Rejection::not_found("node", name)) };
+            let Some(node) = self.node(name) else {
+                return Err(Rejection::not_found(self.noun(Kind::Node), name));
+            };
             scope.cluster.get_or_insert_with(|| node.cluster.clone());
         }
         if let Some(name) = &scope.cluster

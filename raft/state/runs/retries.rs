@@ -55,7 +55,7 @@ impl State {
         }
         if steps.is_empty() || retry.failed_only && run.state == RunState::Succeeded {
             return Err(Rejection::conflict(format!(
-                "run {id} has not failed on any node that still exists"
+                "run {id} has not failed on any host that still exists"
             )));
         }
         Ok((run.scope.clone(), steps))
@@ -191,7 +191,7 @@ impl State {
         let action = planned.action();
         if action.kind.changes_nodes() {
             return Err(Rejection::conflict(format!(
-                "run {} adds or removes nodes: repeat all of it",
+                "run {} adds or removes hosts: repeat all of it",
                 run.id
             )));
         }
@@ -220,7 +220,7 @@ impl State {
         if nodes.len() > Target::NODES_MAX {
             let most = Target::NODES_MAX;
             return Err(Rejection::conflict(format!(
-                "run {} failed on more than {most} nodes: repeat all of it",
+                "run {} failed on more than {most} hosts: repeat all of it",
                 run.id
             )));
         }

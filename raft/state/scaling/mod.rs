@@ -321,7 +321,7 @@ impl State {
         let (min, max) = scale::bounds(policy, &row);
         let (min, max) = if hold.is_some() { (min.min(policy.min), max.max(policy.max)) } else { (min, max) };
         if !(min..=max).contains(&nodes) {
-            let message = format!("scaling-policy `{name}` allows {min} to {max} nodes");
+            let message = format!("scaling-policy `{name}` allows {min} to {max} hosts");
             return Err(Rejection::new(RejectionKind::Invalid, message));
         }
         row.hold = hold.map(|length| (nodes, self.globals.clock.wall + length));

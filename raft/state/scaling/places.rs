@@ -136,12 +136,14 @@ impl State {
         scope: &Scope,
         places: &mut Places,
     ) -> Result<Name, Rejection> {
+        let host = self.noun(Kind::Node);
         // Only a person's request is refused if it names a host. A trigger may fire for a host and then add another host to its cluster.
         let is_for_node = scope.node.is_some() && matches!(cause, Cause::Person(_));
         let cluster = match &scope.cluster {
             Some(cluster) if !is_for_node => cluster,
             _ => {
-                let message = "this makes a new node: name the cluster that gets it, and no node";
+                let message =
+                    format!("this makes a new {host}: name the cluster that gets it, and no {host}");
                 return Err(Rejection::new(RejectionKind::Invalid, message));
             }
         };
@@ -153,7 +155,7 @@ impl State {
             let size = self.size_of(cluster);
             if size.staying() as usize + taken >= max as usize {
                 return Err(Rejection::conflict(format!(
-                    "cluster `{cluster}` has {} nodes, and scaling-policy `{name}` allows {max}",
+                    "cluster `{cluster}` has {} {host}s, and scaling-policy `{name}` allows {max}",
                     size.staying() as usize + taken
                 )));
             }
@@ -170,7 +172,7 @@ impl State {
         let free =
             names.find(|name| name.as_ref().map_or(true, |name| self.is_free_for_new_node(name, places)));
         let name = free.ok_or_else(|| Rejection::conflict("there is no free name"))?.map_err(|_| {
-            let message = format!("the name of cluster `{cluster}` is too long for names of nodes");
+            let message = format!("the name of cluster `{cluster}` is too long for names of {host}s");
             Rejection::new(RejectionKind::Invalid, message)
         })?;
         places.new.push((name.clone(), cluster.clone(), deploy.source.clone()));
@@ -192,6 +194,7 @@ impl State {
         scope: &Scope,
         places: &mut Places,
     ) -> Result<Vec<Name>, Rejection> {
+        let host = self.noun(Kind::Node);
         let is_own = matches!(cause, Cause::Scaling { .. });
         if remove.part == RemovePart::Terminate {
             // Only the control plane itself plans this part of a removal alone. If a person repeats such a run, the name may belong to
@@ -209,7 +212,7 @@ impl State {
             Target::Selected(_) | Target::OtherNodes | Target::Script | Target::Job => {
                 return Err(Rejection::new(
                     RejectionKind::Invalid,
-                    "name the nodes to remove, or their cluster",
+                    format!("name the {host}s to remove, or their cluster"),
                 ));
             }
         };
@@ -217,7 +220,7 @@ impl State {
             let Some(cluster) = &scope.cluster else {
                 return Err(Rejection::new(
                     RejectionKind::Invalid,
-                    "name the node to remove, or its cluster",
+                    format!("name the {host} to remove, or its cluster"),
                 ));
             };
             if super::ownership::awaits_provider(self, cluster) {
@@ -229,7 +232,7 @@ impl State {
             let chosen = self.choose_leaving(cluster, choose, &places.leaving);
             vec![chosen.ok_or_else(|| {
                 Rejection::conflict(format!(
-                    "cluster `{cluster}` has no node to remove: only nodes whose machine rscaler has made, that are not busy, and that have no label `protected: \"true\"`"
+                    "cluster `{cluster}` has no {host} to remove: only {host}s whose machine rscaler has made, that are not busy, and that have no label `protected: \"true\"`"
                 ))
             })?]
         } else {
@@ -243,12 +246,13 @@ impl State {
     }
 
     fn check_may_leave(&self, node: &Name, is_own: bool, places: &Places) -> Result<(), Rejection> {
+        let host = self.noun(Kind::Node);
         let Some(machine) = self.machine(node) else {
             return Err(match self.node(node) {
                 Some(_) => Rejection::conflict(format!(
-                    "rscaler has not made the machine of node `{node}`: `rscaler delete node {node}` deletes only the node"
+                    "rscaler has not made the machine of {host} `{node}`: `rscaler delete node {node}` deletes only the {host}"
                 )),
-                None => Rejection::not_found("node", node),
+                None => Rejection::not_found(host, node),
             });
         };
         if is_own && self.machine_facts(node).is_some_and(|facts| facts.unfinished.is_some()) {
@@ -256,13 +260,13 @@ impl State {
             return Ok(());
         }
         if machine.stage != MachineStage::InService || places.leaving.contains(node) {
-            return Err(Rejection::conflict(format!("node `{node}` is not in service")));
+            return Err(Rejection::conflict(format!("{host} `{node}` is not in service")));
         }
         if self.cordon(node).is_some() {
-            return Err(Rejection::conflict(format!("node `{node}` is cordoned: uncordon it first")));
+            return Err(Rejection::conflict(format!("{host} `{node}` is cordoned: uncordon it first")));
         }
         if self.is_protected(node) {
-            return Err(Rejection::conflict(format!("node `{node}` has the label `protected: \"true\"`")));
+            return Err(Rejection::conflict(format!("{host} `{node}` has the label `protected: \"true\"`")));
         }
         let cluster = &machine.cluster;
         if let Some((name, _)) =
@@ -280,7 +284,7 @@ impl State {
             let leaving = machines.filter(|machine| machine.cluster == *cluster).count();
             if versioned::size_before_removal(self, cluster, node) as usize <= min as usize + leaving {
                 return Err(Rejection::conflict(format!(
-                    "scaling-policy `{name}` wants at least {min} nodes in service in cluster `{cluster}`"
+                    "scaling-policy `{name}` wants at least {min} {host}s in service in cluster `{cluster}`"
                 )));
             }
         }

@@ -49,7 +49,7 @@ impl State {
                 && gone.contains(&(kind, profile.clone()))
             {
                 return Err(Rejection::conflict(format!(
-                    "the machine of node `{node}` was made with {kind} `{profile}`, which is needed to delete it: remove the node first"
+                    "the machine of host `{node}` was made with {kind} `{profile}`, which is needed to delete it: remove the host first"
                 )));
             }
         }

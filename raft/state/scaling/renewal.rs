@@ -54,12 +54,12 @@ impl State {
 
     /// Replaces one machine at a person's request. No rate limit applies, because the person has chosen the machine.
     pub(crate) fn replace_by_hand(&mut self, origin: &Origin, node: &Name) -> Outcome {
-        let cluster = self.node(node).ok_or_else(|| Rejection::not_found("node", node))?.cluster.clone();
+        let cluster = self.node(node).ok_or_else(|| Rejection::not_found("host", node))?.cluster.clone();
         self.acting_policy(&cluster)?;
         let why = match self.machine(node) {
             None if self.disowned_machine(node).is_some() => {
                 return Err(Rejection::conflict(format!(
-                    "the machine of node `{node}` belongs to {ORIGINAL}"
+                    "the machine of host `{node}` belongs to {ORIGINAL}"
                 )));
             }
             None => "has no machine that rscaler has made",
@@ -84,7 +84,7 @@ impl State {
                 return Ok(Reply::Done);
             }
         };
-        Err(Rejection::conflict(format!("node `{node}` {why}")))
+        Err(Rejection::conflict(format!("host `{node}` {why}")))
     }
 
     pub(crate) fn change_renewal(

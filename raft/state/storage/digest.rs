@@ -2,15 +2,18 @@
 //! that its cost does not depend on the size of the state. If two states differ, it says which rows do.
 //!
 //! The digest is the sum of one hash for each row, so rows can be added and removed in any order. Rows are encoded by the
-//! thread that keeps the digest, not by the one that applies commands.
+//! thread that keeps the digest, not by the one that applies commands. The sentences of remembered refusals are left out.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use rscaler_series::{IdMap, RowChange, SeriesId};
 
+use super::prefix;
+use crate::requests;
+
 /// The version of the digest's format, which is its first byte. Digests of different versions can't be compared.
-const SCHEME: u8 = 3;
+const SCHEME: u8 = 4;
 /// The first byte of the key of a series in the digest. No stored row begins with it.
 const SERIES_PREFIX: u8 = b's';
 
@@ -36,7 +39,7 @@ impl StateDigest {
     /// Updates the digest with what has changed. Takes about a microsecond a row.
     pub fn absorb(&mut self, changes: Undigested) {
         for RowChange { key, value } in changes.rows {
-            let hash = value.map(|make| row_hash(&key, &make()));
+            let hash = value.map(|make| row_hash(&key, &compared_part(&key, make())));
             let before = match hash {
                 Some(hash) => self.rows.insert(key, hash),
                 None => self.rows.remove(&key),
@@ -85,6 +88,11 @@ impl StateDigest {
         page.truncate(max);
         page
     }
+}
+
+/// The part of an encoded row that must be equal on all peers.
+fn compared_part(key: &[u8], row: Vec<u8>) -> Vec<u8> {
+    if key.first() == Some(&prefix::REQUESTS) { requests::without_sentences(&row) } else { row }
 }
 
 fn series_key(id: SeriesId) -> [u8; 5] {

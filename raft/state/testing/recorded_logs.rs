@@ -1,17 +1,19 @@
 //! Logs that a release has applied must give the same hashes today. Otherwise its peers and ours would disagree in an upgrade.
 //!
 //! `scripts/record-logs` copies this file into the release's sources, and saves the log of each of its tests. So this file may
-//! use only items that the release has.
+//! use only items that the release has. The hashes leave out the sentences of refusals, which may be reworded.
 
 use std::path::{Path, PathBuf};
 
 use rscaler_codec::{decode_plain, encode_plain, fingerprint};
-use rscaler_command::{Command, Proposal};
+use rscaler_command::{Command, Outcome, Proposal, Rejection, Reply};
 use rscaler_model::Actor;
 use rscaler_model::level::{FEATURE_LEVEL, FIRST};
 use serde::{Deserialize, Serialize};
 
-use crate::{State, StateDigest};
+use crate::requests::CachedOutcome;
+use crate::storage::prefix;
+use crate::{State, StateDigest, Undigested};
 
 /// Names the directory to which tests save their logs.
 const DIRECTORY_VARIABLE: &str = "RECORD_LOGS";
@@ -72,18 +74,46 @@ fn replay(entries: &[Proposal], levels: Levels) -> Vec<[u8; 6]> {
                 .unwrap();
         }
         if forced_level.is_none() || !matches!(entry.command, Command::UseLevel(_)) {
-            observed.extend(encode_plain(&state.apply(index as u64, entry)));
+            observed.extend(encode_plain(&without_sentences(state.apply(index as u64, entry))));
         }
         let is_last = index == entries.len();
         if is_last || index.is_multiple_of(ENTRIES_PER_DIGEST) {
-            digest.absorb(state.undigested().unwrap());
-            observed.extend(digest.finish());
+            digest.absorb(changes_without_sentences(&mut state));
+            // The first byte is the version of the digest's format.
+            observed.extend(&digest.finish()[1..]);
         }
         if is_last || index.is_multiple_of(ENTRIES_PER_HASH) {
             hashes.push(*fingerprint(&std::mem::take(&mut observed)).first_chunk().unwrap());
         }
     }
     hashes
+}
+
+fn without_sentences(mut outcome: Outcome) -> Outcome {
+    let clear = |refusal: &mut Rejection| {
+        refusal.message.clear();
+        refusal.fields.iter_mut().for_each(|field| field.detail.clear());
+    };
+    match &mut outcome {
+        Err(refusal) => clear(refusal),
+        Ok(Reply::Files(results)) => {
+            results.iter_mut().filter_map(|result| result.as_mut().err()).for_each(clear)
+        }
+        Ok(_) => {}
+    }
+    outcome
+}
+
+/// The digests of releases up to 0.5.0 don't leave the sentences out by themselves.
+fn changes_without_sentences(state: &mut State) -> Undigested {
+    let mut changes = state.undigested().unwrap();
+    for row in changes.rows.iter_mut().filter(|row| row.key[0] == prefix::REQUESTS) {
+        let Some(encode) = row.value.take() else { continue };
+        let mut remembered: CachedOutcome = decode_plain(&encode()).unwrap();
+        remembered.outcome = without_sentences(remembered.outcome);
+        row.value = Some(Box::new(move || encode_plain(&remembered)));
+    }
+    changes
 }
 
 /// Saves the log of the running test with its hashes, if a recording is being made.

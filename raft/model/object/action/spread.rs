@@ -85,7 +85,7 @@ impl Spread {
         let is_key = self.order.label.iter().all(|label| (1..=63).contains(&label.len()));
         errors.require(is_key, "/order", "`name` or the key of a label, after `-` to reverse it");
         let is_by_node = kind.content().needs_node() && !kind.content().is_joint() && !kind.changes_nodes();
-        let detail = "this type of action does not go from node to node; in a playbook, use `serial`";
+        let detail = "this type of action does not go from host to host; in a playbook, use `serial`";
         errors.require(is_by_node || self.canary == 0, "/canary", detail);
         if let Some(health) = &self.health {
             errors.require(is_by_node, "/health", detail);

@@ -268,7 +268,7 @@ fn check_rule(at: &str, rule: &ScalingRule, errors: &mut ValidationErrors) {
                 ScalingChange::RemovePercent(share) => ("remove", share, 100),
             };
             let fits = (1..=most).contains(number);
-            errors.require(fits, &format!("{at}/{field}"), "1 to 1000 nodes, or a share such as `50%`");
+            errors.require(fits, &format!("{at}/{field}"), "1 to 1000 hosts, or a share such as `50%`");
         }
         ScalingRule::Forecast { ahead, .. } => {
             errors.duration(&format!("{at}/ahead"), *ahead, Duration::ZERO, DAY)

@@ -199,7 +199,7 @@ impl Trigger {
         }
         let detail = match self.per {
             Per::Series => "there is only one value over the cluster: `per: series` needs `aggregate: each`",
-            _ => "one value over the cluster belongs to no node: `per: node` needs `aggregate: each`",
+            _ => "one value over the cluster belongs to no host: `per: node` needs `aggregate: each`",
         };
         errors.require(self.per == Per::Trigger || conditions.aggregate == Aggregate::Each, "/per", detail);
     }

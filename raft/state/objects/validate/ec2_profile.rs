@@ -17,6 +17,6 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, profile: &Ec2Profile, errors
     };
     let source = MachineSource::Ec2(name.clone());
     if let Some((node, _)) = state.machines().find(|(_, machine)| machine.source == source) {
-        errors.fail(field, format!("node `{node}` has an instance there: create another profile"));
+        errors.fail(field, format!("host `{node}` has an instance there: create another profile"));
     }
 }

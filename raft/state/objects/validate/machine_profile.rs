@@ -6,11 +6,11 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, profile: &MachineProfile, er
     let state = draft.state();
     if let Some(node) = &profile.node {
         let found = draft.spec(Kind::Node, node).and_then(Spec::get::<Node>);
-        errors.require(found.is_none_or(Node::runs_scripts), "/node", "this node has no `ssh_profile`");
+        errors.require(found.is_none_or(Node::runs_scripts), "/node", "this host has no `ssh_profile`");
         errors.require(
             state.machine(node).is_none(),
             "/node",
-            "rscaler may delete this node: name one that stays",
+            "rscaler may delete this host: name one that stays",
         );
     }
     let source = MachineSource::Profile(name.clone());
@@ -19,7 +19,7 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, profile: &MachineProfile, er
     {
         errors.fail(
             "/pool",
-            format!("node `{node}` has a machine of this profile as it was: create another profile"),
+            format!("host `{node}` has a machine of this profile as it was: create another profile"),
         );
     }
 }

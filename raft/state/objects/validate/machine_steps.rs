@@ -6,7 +6,7 @@ use rscaler_model::{Action, Kind, Parameter, Spec, ValidationErrors};
 pub(super) fn check(draft: &Draft<'_>, action: &Action, errors: &mut ValidationErrors) {
     for (position, step) in action.kind.content().inner_steps().iter().enumerate() {
         let Some(Spec::Action(inner)) = draft.spec(Kind::Action, &step.action) else { continue };
-        let detail = "such an action can't be a step here: it deploys or removes a node itself";
+        let detail = "such an action can't be a step here: it deploys or removes a host itself";
         errors.require(!inner.kind.changes_nodes(), &format!("/steps/{position}/action"), detail);
         // Check only the parameters that the step sets. The others get their values when the action is run.
         let given: Vec<_> =

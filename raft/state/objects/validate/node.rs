@@ -24,7 +24,8 @@ fn check_jvms(draft: &Draft<'_>, node: &Node, errors: &mut ValidationErrors) {
         if draft.get(Kind::JvmProfile, jvm).is_none() {
             errors.fail(&pointer, Missing { kind: "jvm-profile", name: jvm }.to_string());
         } else if is_out_of_reach(draft, node, jvm) {
-            errors.fail(&pointer, "it is reached over SSH, and the node has no ssh_profile");
+            let host = draft.state().noun(Kind::Node);
+            errors.fail(&pointer, format!("it is reached over SSH, and the {host} has no ssh_profile"));
         }
         errors.require(!node.jvms[..position].contains(jvm), &pointer, "it is listed twice");
     }

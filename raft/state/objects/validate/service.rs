@@ -32,7 +32,7 @@ pub(super) fn check_balancers(draft: &Draft<'_>, service: Service<'_>, errors: &
         super::steps::check(draft, service.balancers, &[], errors);
         for (position, step) in service.balancers.iter().enumerate() {
             let action = step.action_in(|name| draft.spec(Kind::Action, name).and_then(Spec::get::<Action>));
-            let detail = "this action adds or removes a node, which would change the members again";
+            let detail = "this action adds or removes a host, which would change the members again";
             errors.require(
                 action.is_none_or(|action| !action.kind.changes_nodes()),
                 &format!("/steps/{position}/action"),

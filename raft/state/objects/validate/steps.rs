@@ -30,13 +30,13 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
         errors.require(
             !action.kind.changes_nodes() || !matches!(target, Target::Selected(_) | Target::OtherNodes),
             &at("target"),
-            "this action adds or removes one node: write `cluster`, or name the node",
+            "this action adds or removes one host: write `cluster`, or name the host",
         );
         let takes_place = action.kind.changes_machines();
         errors.require(
             !takes_place || options.when != When::Failed && !options.when.outlasts_cancel(),
             &at("when"),
-            "its node would be counted as coming or leaving from the start of each run: use a trigger of its own",
+            "its host would be counted as coming or leaving from the start of each run: use a trigger of its own",
         );
         if let Some(timeout) = options.timeout {
             errors.require(

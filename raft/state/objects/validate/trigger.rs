@@ -49,7 +49,7 @@ fn check_conditions(
         if step.target.needs_run_node() && over_cluster {
             errors.fail(
                 &pointer,
-                "with this `aggregate` the cluster fires, and not a single node: name another target",
+                "with this `aggregate` the cluster fires, and not a single host: name another target",
             );
         }
     }

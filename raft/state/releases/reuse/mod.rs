@@ -249,7 +249,8 @@ fn missing_among(
     needed: impl Iterator<Item = (Kind, Name)>,
 ) -> BTreeSet<String> {
     let deleted = needed.filter(|(kind, name)| state.object(*kind, name).is_none());
-    let mut missing: BTreeSet<String> = deleted.map(|(kind, name)| format!("{kind} `{name}`")).collect();
+    let mut missing: BTreeSet<String> =
+        deleted.map(|(kind, name)| format!("{} `{name}`", state.noun(kind))).collect();
     if releases::has_lost_pins(state, entry) {
         missing.insert("its pinned files".to_string());
     }

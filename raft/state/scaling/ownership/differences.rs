@@ -118,7 +118,7 @@ fn put_node(state: &mut State, index: u64, found: &LaunchedMachine) -> Result<u6
     state
         .object(Kind::Node, name)
         .map(|object| object.meta.uid)
-        .ok_or_else(|| Rejection::not_found("node", name))
+        .ok_or_else(|| Rejection::not_found(state.noun(Kind::Node), name))
 }
 
 /// Returns the number of the last release before the restore. The original control plane has given its machines this release or a later
