@@ -140,7 +140,7 @@ fn one_module_each_names_what_has_to_go_through_it() {
     let homes: [(&str, &[&str]); 5] = [
         ("raft_log::", &["raft/replication/engine/store/wal"]),
         ("sled::", &["raft/replication/engine/store/"]),
-        ("openraft::", &["raft/replication/engine/consensus/", "raft/released/replication.rs"]),
+        ("openraft::", &["raft/replication/engine/consensus/"]),
         // Responses that don't end are counted, and end when the caller loses its rights.
         ("reply::stream(", &["api/server/routes/stream.rs"]),
         ("sse::reply(", &["api/server/routes/stream.rs"]),
@@ -263,23 +263,10 @@ fn one_crate_each_knows_what_has_to_go_through_it() {
         ("sled", "raft/replication"),
     ] {
         let uses = |manifest: &str| dependencies(manifest).any(|line| line.starts_with(library));
-        let users: Vec<&str> = manifests
-            .iter()
-            .filter(|(folder, manifest)| uses(manifest) && *folder != "raft")
-            .map(|(folder, _)| &**folder)
-            .collect();
+        let users: Vec<&str> =
+            manifests.iter().filter(|(_, manifest)| uses(manifest)).map(|(folder, _)| &**folder).collect();
         assert_eq!(users, [home], "{library}");
     }
-}
-
-/// `raft` and `api` are the crates for other people's programs.
-#[test]
-fn the_program_does_not_depend_on_what_earlier_releases_offered() {
-    let mut manifests = manifests();
-    manifests.insert(".".to_string(), include_str!("../Cargo.toml").to_string());
-    let used = with_dependencies(".", &manifests);
-    assert!(used.contains("raft/replication") && used.contains("api/server"), "{used:?}");
-    assert!(!used.contains("raft") && !used.contains("api"), "{used:?}");
 }
 
 /// Otherwise each edit of the state machine would compile them again.

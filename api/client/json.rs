@@ -1,5 +1,4 @@
 //! Requests to any endpoint, with JSON values as bodies. [`Client`] has typed calls that replace them.
-#![allow(deprecated)]
 
 use reqwest::Method;
 use serde_json::Value;
@@ -9,7 +8,6 @@ use super::{ByteStream, Call, Client, Error};
 
 /// The body of a request.
 #[derive(Clone, Debug, Default)]
-#[deprecated(note = "use the typed calls of `Client`")]
 pub enum Body {
     /// No body.
     #[default]
@@ -23,7 +21,6 @@ pub enum Body {
 }
 
 /// A path below `/api/v1` with a query string. Every part is escaped.
-#[deprecated(note = "use the typed calls of `Client`")]
 pub fn path(segments: &[&str], query: &[(&str, &str)]) -> String {
     let segments: Vec<String> = segments.iter().map(|part| format!("/{}", segment(part))).collect();
     let query: Vec<String> =
@@ -35,7 +32,6 @@ pub fn path(segments: &[&str], query: &[(&str, &str)]) -> String {
 impl Client {
     /// Sends a request to a [`path`], and returns the answer, which is null if it has no body. With a `version`, the request succeeds only
     /// if the object still has that version.
-    #[deprecated(note = "use the typed calls of `Client`")]
     pub async fn exchange(
         &self,
         method: Method,
@@ -55,13 +51,11 @@ impl Client {
     }
 
     /// Streams the answer at a [`path`].
-    #[deprecated(note = "use the typed calls of `Client`")]
     pub async fn stream(&self, path: &str) -> Result<ByteStream, Error> {
         self.bytes(Call::get(path).streams()).await
     }
 
     /// Reads a list page by page, at most `most` items.
-    #[deprecated(note = "use the typed calls of `Client`")]
     pub async fn items(
         &self,
         segments: &[&str],

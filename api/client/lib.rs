@@ -8,8 +8,6 @@
 //!
 //! A peer may run another version than the client, as during an upgrade. So a field that is added to the type of an answer must be
 //! `#[serde(default)]`, or newer clients can't read the answers of older peers.
-//!
-//! A name that a release has exported stays, with `#[deprecated]` if another one replaces it.
 
 pub mod events;
 pub mod json;
@@ -45,8 +43,6 @@ pub use calls::services::{add_service, find_jvms, find_services, list_services, 
 pub use calls::{
     CheckFilter, EventFilter, RunFilter, RunSearch, TaskFilter, host_history, read_now, search_runs_by_cause,
 };
-#[allow(deprecated)]
-pub use calls::{Listing, Written};
 pub use calls::{PromqlGraph, incident_summary, node_summary, promql_graph};
 pub use fingerprint::{fingerprint_text, parse_fingerprint};
 #[cfg(any(test, feature = "fuzz"))]

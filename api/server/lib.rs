@@ -37,6 +37,5 @@ pub use routes::plane::issues::report::report_findings;
 
 pub use context::Context;
 pub use routes::fleet::scaling_explanation::explain_scaling;
-#[allow(deprecated)]
 pub use routes::hash_password;
 pub use routes::openapi;

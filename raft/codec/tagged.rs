@@ -11,7 +11,6 @@
 //! hash that older peers compute for it. A tag such as `+Machine.facts` also names the struct, because a
 //! struct and its first field begin at the same byte.
 
-use std::cell::Cell;
 use std::fmt;
 use std::marker::PhantomData;
 
@@ -20,24 +19,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// The byte before each tag.
 pub(crate) const MARKER: u8 = 255;
-
-thread_local! {
-    /// Fields of a higher feature level than this are left out when encoding. [`up_to_level`] sets it.
-    static LEVEL_MAX: Cell<u16> = const { Cell::new(u16::MAX) };
-}
-
-/// Runs `encode` so that it leaves out the fields of higher feature levels. A peer never does this: it is for the Rust programs of
-/// earlier releases, whose types can't read such fields.
-pub fn up_to_level<T>(level: u16, encode: impl FnOnce() -> T) -> T {
-    struct Restore(u16);
-    impl Drop for Restore {
-        fn drop(&mut self) {
-            LEVEL_MAX.set(self.0);
-        }
-    }
-    let _restore = Restore(LEVEL_MAX.replace(level));
-    encode()
-}
 
 /// Whether the name of a newtype is a field's tag. serde has no way to ask whether a value is present, so a tagged field asks the decoder
 /// for a newtype whose name is the tag. No Rust type has such a name.
@@ -57,16 +38,12 @@ pub fn is_unset<T: Default + PartialEq>(value: &T) -> bool {
 /// Those of the serializer.
 pub fn serialize<T: Serialize, S: Serializer>(
     tag: &str,
-    level: u16,
     value: &T,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
     // Formats such as JSON need no tag, because they already name each field.
     if serializer.is_human_readable() {
         return value.serialize(serializer);
-    }
-    if level > LEVEL_MAX.get() {
-        return serializer.serialize_unit();
     }
     (MARKER, tag, value).serialize(serializer)
 }

@@ -9,7 +9,6 @@ use rscaler_util::planted::{Bug, is_planted};
 impl State {
     /// Applies the entry at `index`. Pure: the same state and the same entry give the same state and outcome.
     pub fn apply(&mut self, index: u64, proposal: &Proposal) -> Outcome {
-        self.clear_memo();
         self.remember_level(proposal.command.level());
         self.follow_series_rules();
         if let Some(request) = proposal.request

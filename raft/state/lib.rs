@@ -97,9 +97,7 @@ pub mod workload;
 #[cfg(test)]
 mod workload_test;
 
-use std::any::Any;
 use std::collections::BTreeSet;
-use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 
@@ -210,7 +208,6 @@ pub struct State {
     /// How many objects the current entry has changed.
     changes_made: usize,
     views: Views,
-    memo: OnceLock<Box<dyn Any + Send + Sync>>,
 }
 
 /// Everything that exists only once: the clock, the settings, the last number given to each kind of row. Stored as one row.
@@ -305,7 +302,7 @@ macro_rules! all_tables {
         all_tables!($state, $rows;
             objects projects samples triggers messages incidents runs tasks balancing releases scaling
             follow identity plans peers backups history requests old_forms;
-            globals globals_changed series notices tasks_made changes_made views memo)
+            globals globals_changed series notices tasks_made changes_made views)
     };
     ($state:expr, $rows:ident; $($topic:ident)*; $($other:ident)*) => {{
         let State { $($topic,)* $($other: _,)* } = $state;
@@ -466,17 +463,6 @@ impl State {
     /// change its samples.
     pub fn series_mut(&mut self) -> &mut SeriesStore {
         &mut self.series
-    }
-
-    /// A place for values that a reader derives from the state, and to which it returns references. [`State::apply`] empties it.
-    /// The program does not use it: `rscaler-raft` keeps the state's values there in the types of earlier releases.
-    pub fn memo(&self) -> &OnceLock<Box<dyn Any + Send + Sync>> {
-        &self.memo
-    }
-
-    /// Empties [`State::memo`].
-    pub fn clear_memo(&mut self) {
-        self.memo.take();
     }
 
     fn too_many(message: String) -> Rejection {

@@ -129,7 +129,7 @@ fn store_under_tag(name: &Ident, field: &mut Field, tag: &str, level: &Expr) -> 
         #[allow(clippy::ptr_arg, clippy::borrowed_box)]
         impl #name {
             fn #write<S: ::serde::Serializer>(value: &#field_type, to: S) -> ::core::result::Result<S::Ok, S::Error> {
-                ::rscaler_codec::tagged::serialize(#tag, #level, value, to)
+                ::rscaler_codec::tagged::serialize(#tag, value, to)
             }
             fn #read<'de, D: ::serde::Deserializer<'de>>(from: D) -> ::core::result::Result<#field_type, D::Error> {
                 ::rscaler_codec::tagged::deserialize(#tag, from)

@@ -1,6 +1,5 @@
 //! One method for each endpoint, by resource. All of them fail with [`Error`](super::Error).
 
-mod deprecated;
 mod nodes;
 mod objects;
 mod plane;
@@ -11,8 +10,6 @@ pub(crate) mod scaling;
 pub(crate) mod services;
 mod triggers;
 
-#[allow(deprecated)]
-pub use deprecated::{Listing, Written};
 pub use nodes::{CheckFilter, host_history, node_summary, read_now};
 pub use plane::EventFilter;
 pub use runs::{RunFilter, RunSearch, TaskFilter, search_runs_by_cause};

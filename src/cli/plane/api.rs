@@ -1,5 +1,4 @@
 //! `api`: sends any request to the API, with the peers and the token of the context.
-#![allow(deprecated, reason = "no typed call can send a request that the user has written")]
 
 use std::path::PathBuf;
 

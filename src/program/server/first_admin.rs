@@ -42,7 +42,6 @@ pub(super) async fn create(handle: &Handle, config: &Config) -> anyhow::Result<(
         None => admin_token::first(handle, name.clone(), &config.data_dir)?,
     }];
     if let Some(password) = &config.admin_password {
-        #[allow(deprecated, reason = "the API, which hashes all other passwords, does not serve yet")]
         let hash = rscaler_server::hash_password(password.expose()).map_err(anyhow::Error::msg)?;
         let password = handle.keyring().seal_password(&name, &hash)?;
         let user = User { rights: Role::Admin.into(), password };

@@ -5,7 +5,6 @@
 //! [`todays_interface_breaks_only_what_the_changelog_names`] with `RECORD_RELEASE=COMMIT`. Then change [`PREVIOUS_RELEASE`], and delete
 //! the two files of the release before.
 
-mod client;
 mod offers;
 mod openapi;
 

@@ -45,7 +45,6 @@ pub(crate) use difference::revised_fields;
 pub(crate) use fuzz::fuzz_documents;
 pub(crate) use kinds::describe_kinds;
 pub(crate) use token::{derive_secret, token_text};
-#[allow(deprecated)]
 pub use user::hash_password;
 pub(crate) use user::{check_password, seal_password, verify_password};
 pub(crate) use write::{TRIES_MAX, merge};

@@ -58,7 +58,6 @@ fn with_present_password(present: &rscaler_model::User, rights: Rights) -> Prepa
 ///
 /// # Errors
 /// The system has no random bytes.
-#[deprecated(note = "give the password in the document of a user: the peer hashes and seals it")]
 pub fn hash_password(password: &str) -> Result<String, String> {
     let hash = argon2().hash_password(password.as_bytes());
     hash.map(|hash| hash.to_string()).map_err(|error| error.to_string())

@@ -1,22 +1,63 @@
 //! Finds the mistakes in `#[stored]` and `#[since]` that the compiler can't see.
+#![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
+use regex::Regex;
 use syn::{Attribute, Expr, ExprLit, Fields, Item, Lit};
 
-use crate::{listed, parse, read_sources, record, releases};
+const RELEASES: &str = "tests/fixtures/releases";
 
 /// The stored types whose names have changed since a release: today's name, and the released one.
-const RENAMED_TYPES: [(&str, &str); 6] = [
+const RENAMED_TYPES: [(&str, &str); 7] = [
     ("AlertRow", "Alert"),
     ("BatchMembership", "Turn"),
+    ("DataStatus", "Sign"),
     ("DeletedRelease", "Shelved"),
     ("DependentRows", "Belongings"),
     ("HealthGate", "Doubt"),
     ("KeptRateLimits", "KeptBrakes"),
 ];
+
+fn releases() -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(RELEASES).unwrap().map(|entry| entry.unwrap().path())
+}
+
+/// Writes a file of the release that `RECORD_RELEASE` names, if it is set.
+fn record(file: &str, lines: &BTreeSet<String>) {
+    let Ok(release) = std::env::var("RECORD_RELEASE") else { return };
+    let folder = Path::new(RELEASES).join(release);
+    fs::create_dir_all(&folder).unwrap();
+    fs::write(folder.join(file), lines.iter().map(|line| format!("{line}\n")).collect::<String>()).unwrap();
+}
+
+fn read_sources(folder: &Path, files: &mut Vec<syn::File>) {
+    for entry in fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        let stem = path.file_stem().unwrap().to_str().unwrap();
+        let left_out = ["testing", "test", "tests", "fuzz", "golden", "workload"];
+        if left_out.contains(&stem) {
+            continue;
+        } else if path.is_dir() {
+            read_sources(&path, files);
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            files.push(parse(&path));
+        }
+    }
+}
+
+fn parse(path: &Path) -> syn::File {
+    syn::parse_file(&fs::read_to_string(path).unwrap()).unwrap()
+}
+
+/// The lines of a release's file, without its comments.
+fn listed(file: &Path) -> Vec<String> {
+    let text = fs::read_to_string(file).unwrap_or_default();
+    text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_string).collect()
+}
 
 /// One of the two attributes, on a type, variant or field such as `MachineRow.facts`.
 struct Mark {
@@ -25,9 +66,14 @@ struct Mark {
     is_on_field: bool,
 }
 
+/// Reads the attribute. Its arguments lose their modules, and the blanks around their punctuation.
 fn mark(place: &str, attrs: &[Attribute], is_on_field: bool) -> Option<Mark> {
+    static MODULE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\b[a-z_0-9]+ :: ").unwrap());
+    static PUNCTUATION: LazyLock<Regex> = LazyLock::new(|| Regex::new(r" ?([,=*]) ?").unwrap());
     let attr = attrs.iter().find(|attr| attr.path().is_ident("stored") || attr.path().is_ident("since"))?;
-    let arguments = crate::signatures::text(&attr.meta.require_list().ok()?.tokens);
+    let arguments = attr.meta.require_list().ok()?.tokens.to_string();
+    let arguments = MODULE.replace_all(&arguments, "");
+    let arguments = PUNCTUATION.replace_all(&arguments, "$1");
     // A renamed field is known by its tag.
     let (arguments, place) = arguments.split_once(",tag=").unwrap_or((&arguments, place));
     Some(Mark { place: place.trim_matches('"').to_string(), arguments: arguments.to_string(), is_on_field })
@@ -67,6 +113,10 @@ fn levels(file: syn::File) -> BTreeSet<String> {
     let mut lines = BTreeSet::new();
     for item in file.items {
         let Item::Const(level) = item else { continue };
+        // This one only repeats the number of a released level.
+        if level.ident == "PREVIOUS_RELEASE" {
+            continue;
+        }
         lines.insert(format!("level {}", level.ident));
         // The number of `FEATURE_LEVEL` rises, so a release does not fix it.
         if level.ident != "FEATURE_LEVEL"
