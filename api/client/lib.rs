@@ -53,9 +53,9 @@ pub use trust::Trust;
 use body::{ANSWER_BYTES_MAX, BodyError, read_bytes};
 use failure::{NotReached, not_reached, note_failure, speaks_no_http};
 use refusal::{Refusal, without_password};
+use rscaler_types::APPLIED;
 use rscaler_types::List;
 use rscaler_types::Problem;
-use rscaler_types::{APPLIED, READABLE};
 
 /// The client reads at most this many items of a list.
 pub const ITEMS_MAX: usize = 100_000;
@@ -175,12 +175,6 @@ pub struct Builder {
     token: Option<String>,
     trust: Trust,
     retry_timeout: Option<Duration>,
-    readable_problems: bool,
-}
-
-/// Options for an interactive client. It asks peers for readable error messages, with suggestions for mistyped names.
-pub fn for_people() -> Builder {
-    Builder { readable_problems: true, ..Builder::default() }
 }
 
 impl Builder {
@@ -229,9 +223,6 @@ impl Builder {
             endpoints.push(url.as_str().trim_end_matches('/').to_string());
         }
         let mut headers = HeaderMap::new();
-        if self.readable_problems {
-            headers.insert(READABLE, HeaderValue::from_static("true"));
-        }
         if let Some(token) = &self.token {
             let mut value = HeaderValue::from_str(&format!("Bearer {}", token.trim()))
                 .map_err(|_| Error::Config("the token contains invalid characters".to_string()))?;

@@ -170,6 +170,3 @@ pub use rscaler_model::{Kind, Name};
 /// In a response: the log index up to which it reflects the state. In a request: the highest such index that the client
 /// has received from any peer.
 pub const APPLIED: &str = "x-rscaler-applied";
-
-/// In a request, with the value `true`: word a problem as the page and the command line show it.
-pub const READABLE: &str = "x-rscaler-readable";

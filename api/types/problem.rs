@@ -221,10 +221,12 @@ impl Problem {
         response
     }
 
-    /// Reads the body of [`Problem::to_prometheus`].
+    /// Reads the body of [`Problem::to_prometheus`]. A mistake in PromQL loses the prefix that only Prometheus's clients expect.
     pub fn of_prometheus(status: StatusCode, body: &[u8]) -> Option<Problem> {
         let body: serde_json::Value = serde_json::from_slice(body).ok()?;
-        Some(Problem::new(status, body["errorType"].as_str()?, body["error"].as_str()?))
+        let error = body["error"].as_str()?;
+        let detail = error.strip_prefix("invalid parameter \"query\": ").unwrap_or(error);
+        Some(Problem::new(status, body["errorType"].as_str()?, detail))
     }
 }
 

@@ -36,7 +36,7 @@ fn builder(context: Context) -> Result<Builder, Failure> {
         Some(paths) => Trust::Authority(read_certificates(&paths)?),
         None => Trust::default(),
     };
-    let mut builder = rscaler_client::for_people().trust(trust);
+    let mut builder = rscaler_client::Client::builder().trust(trust);
     for url in context.api.split(',').map(str::trim).filter(|url| !url.is_empty()) {
         builder = builder.endpoint(url);
     }

@@ -186,7 +186,7 @@ impl Story {
                 text.push_str(&format!(" after {seconds:.1} s"));
             }
         }
-        if let Some(reason) = run.readable_reason.as_ref().or(run.reason.as_ref()) {
+        if let Some(reason) = &run.reason {
             text.push_str(&format!(": {reason}"));
         }
         for (task, output) in tasks {

@@ -21,13 +21,12 @@ use utoipa::{PartialSchema, ToSchema};
 use warp::http::{HeaderMap, HeaderValue, Method};
 use warp::reply::{Reply, Response};
 
-use super::{compression, readable};
+use super::{compression, suggestions};
 use crate::auth;
 use crate::context::Context;
 use crate::request::{Query, Request, RequestName};
 use rscaler_access::Access;
-use rscaler_types::Problem;
-use rscaler_types::{APPLIED, READABLE};
+use rscaler_types::{APPLIED, Problem};
 
 /// The result of a handler.
 pub(crate) type Answer = Result<Response, Problem>;
@@ -323,9 +322,7 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
     let reads = endpoint.method == Method::GET || endpoint.is_of_prometheus;
     let timeout = endpoint.timeout.unwrap_or(ctx.limits().request_timeout);
     let mut sender = None;
-    // Set if the request has the header `x-rscaler-readable`. Errors are then reworded, and suggest only names that this caller may
-    // see.
-    let mut reader: Option<rscaler_access::caller::Caller> = None;
+    let mut caller = None;
     let path = request.path.clone();
     let work = async {
         match endpoint.access {
@@ -346,9 +343,7 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
                 let origin = request.origin()?;
                 span.record("actor", origin.actor.to_string());
                 sender = Some(origin);
-                if request.headers.get(READABLE).is_some_and(|value| value == "true") {
-                    reader.clone_from(&request.caller);
-                }
+                caller = request.caller.clone();
             }
         }
         for param in &mut request.params {
@@ -399,8 +394,8 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
                     ..Problem::new(status, &problem.code, problem.detail)
                 };
             }
-            if let Some(caller) = &reader {
-                readable::reword(&ctx, caller, &mut problem);
+            if let Some(caller) = &caller {
+                suggestions::add_to(&mut problem, &ctx, caller);
             }
             problem.request_id = name.map_or_else(String::new, |name| name.0.to_string());
             let response =

@@ -70,10 +70,10 @@ pub mod openapi;
 pub(crate) mod packs;
 pub(crate) mod plane;
 mod prometheus;
-mod readable;
 mod reply;
 mod router;
 mod stream;
+mod suggestions;
 mod versioned;
 
 mod ask;

@@ -14,9 +14,7 @@ get the next page, until it is `null`. A configuration object is one flat JSON o
 errors. Errors are RFC 9457 problems; programs should check their `code`. The header `X-Request-Id` of an answer identifies \
 the request in the log of the peer. You can send requests to any peer. Some peers may be a little behind others: if you send \
 the highest `X-Rscaler-Applied` that you have received from any peer, the peer first catches up with it, or answers 503 \
-after one second. Some sentences say \"node\" for a host. A field `readable_NAME` has the sentence of the field `NAME` as the page \
-shows it. With the header `X-Rscaler-Readable: true`, problems are worded that way too, and suggest names in place of a mistyped one. \
-This wording may change in any release.";
+after one second. The wording of sentences for people, such as `detail`, `reason` and `summary`, may change in any release.";
 
 // `MachineStep` has replaced this type. It stays, because clients that were generated from the description have a type of this name.
 /// A step on a host that is deployed or removed.

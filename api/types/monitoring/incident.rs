@@ -76,9 +76,6 @@ pub struct Incident {
     /// Whether its trigger still has the condition with which it fired. Not in a list, and not for a built-in trigger.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub condition: Option<ConditionSince>,
-    /// `summary` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_summary: Option<String>,
 }
 
 /// Whether an incident is open, or how it has ended:
@@ -117,9 +114,6 @@ pub struct IncidentEntry {
     pub run_state: Option<RunState>,
     /// The first lines of evidence, the last lines that a repair has printed, or what a message has said.
     pub output: String,
-    /// `text` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_text: Option<String>,
     /// For a repair: the job or the actions that it has run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,

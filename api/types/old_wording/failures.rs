@@ -1,7 +1,6 @@
 //! Extracts facts from the failure messages of released versions, which have no fields for them.
 
-use rscaler_model::Kind;
-use rscaler_util::encodings::{JvmNote, Missing, NOT_RMI, PORT_CLOSED, SshFailure};
+use rscaler_util::encodings::{JvmNote, NOT_RMI, PORT_CLOSED, SshFailure};
 
 use crate::{JvmFault, PortFault};
 
@@ -29,10 +28,4 @@ pub fn port_fault(detail: &str, port: u16) -> Option<PortFault> {
         return Some(PortFault::NotJmx);
     }
     CLOSED.iter().any(|words| detail.contains(&words.to_lowercase())).then_some(PortFault::Closed)
-}
-
-/// The kind and the name of the object that a refusal says does not exist.
-pub fn missing_object(detail: &str) -> Option<(Kind, &str)> {
-    let missing = Missing::read(detail)?;
-    Some((Kind::meant_by(missing.kind)?, missing.name))
 }

@@ -14,18 +14,31 @@ const PHRASES: [&str; 15] = [
     "there is no node `",
     "there are no nodes ",
     "the machine of node `",
-    "` has no nodes",
-    "` has no other nodes",
-    "` has no node to remove: only nodes whose",
+    " has no nodes",
+    " has no other nodes",
+    " has no node to remove: only nodes whose",
     " nodes in service in cluster `",
     " nodes, and scaling-policy `",
-    "` is too long for names of nodes",
+    " is too long for names of nodes",
     "its cluster has no node in service",
     "its cluster needs the node again",
     "another node has taken its place",
     "the step that should add a node has added none",
     "no node is given, and the step acts on the run's node",
     "a command needs a node or a cluster to run on",
+];
+
+/// A clause that begins with these words is followed by another clause of rscaler, and not by a script's output.
+const INTRODUCTIONS: [&str; 4] = ["step ", "the target of step ", "cluster `", "nobody was told"];
+
+/// The phrases with "node" that rscaler has written into the reasons for scaling. Other reasons may come from a provider's script.
+const SCALING_PHRASES: [&str; 6] = [
+    ", and the target for each node is ",
+    " of the last minutes ask for ",
+    "the limits are ",
+    " nodes are there, and ",
+    "another node has taken its place",
+    "its cluster needs the node again",
 ];
 
 /// The summaries of the steps that add or remove a host.
@@ -72,25 +85,67 @@ fn means_host(previous: &str, word: &str, next: &str) -> bool {
     is_named || is_counted || BEFORE_NOUN.contains(&previous)
 }
 
-/// Rewords the reason why a run, a step or a task has failed or waits. Only rscaler's known phrases change, because the reason may contain
-/// a script's output.
+/// Rewords the message of an event of the first release, up to its first colon. A note or a script's output may follow that.
+pub fn message(stored: &str) -> String {
+    let (own, rest) = stored.split_at(clause_ends(stored).next().unwrap_or(stored.len()));
+    in_host_words(own) + rest
+}
+
+/// Rewords the reason why a run, a step or a task has failed or waits. Only rscaler's known phrases change, and only before the
+/// place where a script's output may begin.
 pub fn reason(stored: &str) -> String {
-    let text = match stored.strip_prefix("node `") {
-        Some(rest) => format!("host `{rest}"),
-        None => stored.to_string(),
-    };
-    steps(&replace_phrases(text, &PHRASES)).replace("maintenance window `", "mute `")
+    let (own, output) = stored.split_at(own_length(stored));
+    let text = outside_backticks(&steps(own), |part| {
+        if part == "node `" {
+            return "host `".to_string();
+        }
+        let mut part = part.replace("maintenance window `", "mute `");
+        for phrase in PHRASES {
+            part = part.replace(phrase, &phrase.replace("node", "host"));
+        }
+        part
+    });
+    text + output
 }
 
-/// Rewords a text that quotes the summaries of steps.
+/// The length of the clauses with which a reason begins, and which rscaler has written itself.
+fn own_length(reason: &str) -> usize {
+    let mut start = 0;
+    for end in clause_ends(reason) {
+        if !INTRODUCTIONS.iter().any(|words| reason[start..].starts_with(words)) {
+            return end;
+        }
+        start = end + ": ".len();
+    }
+    reason.len()
+}
+
+/// The positions of the colons that are followed by a space, and are not in backticks.
+fn clause_ends(text: &str) -> impl Iterator<Item = usize> {
+    let colons = text.match_indices(": ").map(|(position, _)| position);
+    colons.filter(|position| text[..*position].matches('`').count().is_multiple_of(2))
+}
+
+/// Applies `reword` to each part of `text` that is not in backticks. A part includes the backtick that ends it.
+fn outside_backticks(text: &str, reword: impl Fn(&str) -> String) -> String {
+    let mut reworded = String::new();
+    for (position, part) in text.split_inclusive('`').enumerate() {
+        if position % 2 == 0 {
+            reworded += &reword(part);
+        } else {
+            reworded += part;
+        }
+    }
+    reworded
+}
+
+/// Rewords a text that quotes the summaries of steps, in backticks or in parentheses after an action's name.
 pub fn steps(stored: &str) -> String {
-    replace_phrases(stored.to_string(), &STEPS)
-}
-
-fn replace_phrases(mut text: String, phrases: &[&str]) -> String {
-    for phrase in phrases {
-        if text.contains(phrase) {
-            text = text.replace(phrase, &phrase.replace("node", "host"));
+    let mut text = stored.to_string();
+    for summary in STEPS {
+        for opening in ["`", "` ("] {
+            let quoted = format!("{opening}{summary}");
+            text = text.replace(&quoted, &quoted.replace("node", "host"));
         }
     }
     text
@@ -101,29 +156,16 @@ pub fn target(stored: &str) -> String {
     if stored == "nodes `*`" {
         return "all hosts".to_string();
     }
-    let mut text = String::new();
-    for (position, part) in stored.split_inclusive('`').enumerate() {
-        if position % 2 == 0 {
-            text += &part.replace("node", "host");
-        } else {
-            text += part;
-        }
-    }
-    text
+    outside_backticks(stored, |part| part.replace("node", "host"))
 }
 
-/// A mistake in PromQL, without the beginning that Prometheus's clients expect.
-pub fn query_mistake(detail: &str) -> Option<&str> {
-    detail.strip_prefix("invalid parameter \"query\": ")
-}
-
-/// The readable summary of a step that adds or removes a host. The summaries of other steps are people's commands.
-pub fn summary(action: &Action) -> Option<String> {
+/// The summary of a step. It is reworded only if the step adds or removes a host, because other summaries are people's commands.
+pub fn summary(action: &Action) -> String {
     match action.kind {
         ActionKind::DeployNode(_) | ActionKind::RemoveNode(_) | ActionKind::AddNode(_) => {
-            super::readable(&action.summary(), steps)
+            action.summary().replacen("the node", "the host", 1)
         }
-        _ => None,
+        _ => action.summary(),
     }
 }
 
@@ -134,7 +176,10 @@ pub fn machine_wait(stored: &str) -> String {
 
 /// Rewords the reason why a cluster was scaled, in the past tense and with the measured value first.
 pub fn scaling_reason(stored: &str) -> String {
-    let mut text = in_host_words(stored).replace("avg of `", "average `");
+    let mut text = stored.replace("avg of `", "average `");
+    if SCALING_PHRASES.iter().any(|phrase| text.contains(phrase)) {
+        text = in_host_words(&text);
+    }
     if text.contains(", and the target for each host is ") || text.contains(", which is ") {
         text = text
             .replace("` is ", "` was ")

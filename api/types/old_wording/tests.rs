@@ -23,7 +23,29 @@ fn a_node_is_a_host_except_in_names_keywords_and_quotes() {
 fn a_reason_keeps_the_output_of_a_script() {
     assert_eq!(reason("step 1: cluster `node` has no nodes"), "step 1: cluster `node` has no hosts");
     assert_eq!(reason("`put the node into service` failed"), "`put the host into service` failed");
-    assert_eq!(readable("exit code 1: the node `rabbit@a` sees no nodes", reason), None);
+    assert_eq!(reason("node `a`: there is no node `b`"), "host `a`: there is no node `b`");
+    assert_eq!(
+        reason("step 2 waits for the end of maintenance window `x`"),
+        "step 2 waits for the end of mute `x`"
+    );
+}
+
+#[test]
+fn the_text_of_users_is_never_reworded() {
+    for kept in [
+        "exit code 1: the node `rabbit@a` sees no nodes",
+        "exit code 1: there is no node `rabbit@a` in maintenance window `x`",
+        "exit code 1: step 2: `put the node into service` failed",
+        "`echo there are no nodes left: put the node into service` failed on `node`",
+        "`page` was not delivered: cluster `a` has no nodes",
+    ] {
+        assert_eq!(reason(kept), kept);
+    }
+    let started = "`echo take the node out of service`";
+    assert_eq!(steps(started), started);
+    let provider = "`node-1`: the node has lost 2 nodes";
+    assert_eq!(scaling_reason(provider), provider);
+    assert_eq!(message("node `a: b` was noted: the node is fine"), "host `a: b` was noted: the node is fine");
 }
 
 #[test]

@@ -130,9 +130,6 @@ pub struct PlannedStep {
     pub skipped: bool,
     /// Why it would fail, with the hosts as they are now.
     pub problem: Option<String>,
-    /// `problem` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_problem: Option<String>,
 }
 
 /// A host that fits the target of a step, and on which the step does not run.

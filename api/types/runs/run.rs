@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 use crate::documents::variants::same_variants;
 use crate::objects::parameter::show_arguments;
 use crate::objects::target::target_of;
-use crate::old_wording::{self, readable};
+use crate::old_wording;
 use crate::{
     Action, Argument, Arguments, Evidence, JobRequest, Labels, LeftOutNode, Narrowing, OnFailure, Percent,
     Role, Rollout, Span, Target, Text, Time, Wait, When,
@@ -252,12 +252,6 @@ pub struct Run {
     /// Only for a rollout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<Rollout>,
-    /// `reason` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_reason: Option<String>,
-    /// `cause.reason` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_cause: Option<String>,
 }
 
 /// The state of a run.
@@ -388,9 +382,6 @@ pub struct RunStep {
     pub failed: u32,
     /// How many of its tasks ended without having started, because they were cancelled or too many others had failed.
     pub not_begun: u32,
-    /// `summary` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_summary: Option<String>,
     /// Whether a text in `details` is cut.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub details_cut: bool,
@@ -427,7 +418,9 @@ impl From<&rscaler_model::Cause> for Cause {
                 shown.actor = Some(actor.to_string());
             }
             rscaler_model::Cause::Webhook { .. } => {}
-            rscaler_model::Cause::Scaling { reason, .. } => shown.reason = Some(reason.clone()),
+            rscaler_model::Cause::Scaling { reason, .. } => {
+                shown.reason = Some(old_wording::scaling_reason(reason))
+            }
             rscaler_model::Cause::Notification(message) => {
                 let (kind, name) = &message.source;
                 shown.trigger = (*kind == rscaler_model::Kind::Trigger).then(|| name.clone());
@@ -489,12 +482,7 @@ impl Run {
             current: run.current,
             projects: Vec::new(),
             asking,
-            reason: run.reason.clone(),
-            readable_reason: None,
-            readable_cause: match &run.cause {
-                rscaler_model::Cause::Scaling { reason, .. } => readable(reason, old_wording::scaling_reason),
-                _ => None,
-            },
+            reason: run.reason.as_deref().map(old_wording::reason),
             wait: None,
             cancel_requested: run.cancel_requested,
             paused: run.is_paused,
@@ -552,10 +540,9 @@ fn show_step(
         action: step.action.clone(),
         kind: action.map_or("", |action| action.kind.as_str()).to_string(),
         title: action.map_or_else(String::new, |action| step_title(step.action.as_ref(), action)),
-        summary: action.map_or_else(String::new, rscaler_model::Action::summary),
+        summary: action.map_or_else(String::new, old_wording::summary),
         details: None,
         stdin_bytes: None,
-        readable_summary: action.and_then(old_wording::summary),
         details_cut: false,
         condition: None,
         target: target_of(&step.target),

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::documents::variants::same_variants;
+use crate::old_wording;
 use crate::{TaskCheckpoint, TaskFailure, Time};
 
 /// The work of one step on one host.
@@ -77,12 +78,6 @@ pub struct Task {
     pub started: Option<Time>,
     /// When the task ended; absent until then.
     pub finished: Option<Time>,
-    /// `summary` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_summary: Option<String>,
-    /// `reason` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_reason: Option<String>,
 }
 
 /// A question of a running task, such as a prompt of a Fabric script.
@@ -288,15 +283,13 @@ impl Task {
             title: action.map_or_else(String::new, |action| {
                 step_title(step.and_then(|step| step.action.as_ref()), action)
             }),
-            summary: action.map_or_else(String::new, rscaler_model::Action::summary),
+            summary: action.map_or_else(String::new, old_wording::summary),
             node: task.node.clone(),
             state: task.state.into(),
             peer: task.peer().map(|peer| peer.0),
             attempt: task.attempt,
             exit_code: task.exit_code,
-            reason: task.reason.clone(),
-            readable_summary: action.and_then(crate::old_wording::summary),
-            readable_reason: None,
+            reason: task.reason.as_deref().map(old_wording::reason),
             wait: None,
             cancel_requested: task.cancel_requested,
             awaiting_input: task.question.is_some(),
@@ -322,6 +315,6 @@ fn show_attempt(attempt: &rscaler_model::Attempt) -> Attempt {
         finished: attempt.finished.into(),
         state: attempt.state.into(),
         exit_code: attempt.exit_code,
-        reason: attempt.reason.clone(),
+        reason: attempt.reason.as_deref().map(old_wording::reason),
     }
 }

@@ -5,6 +5,7 @@ use rscaler_model::{Name, RunId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::old_wording;
 use crate::{Hold, Span};
 
 /// Why the next step or batch of a run has not begun, or why a task is queued.
@@ -109,7 +110,7 @@ impl Wait {
 
 impl From<StepWaitReport> for Wait {
     fn from(StepWaitReport { wait, machine, hold }: StepWaitReport) -> Wait {
-        let text = format!("the step {}", words::waits(&wait));
+        let text = old_wording::reason(&format!("the step {}", words::waits(&wait)));
         let shown = match wait {
             StepWait::Held(_) => Wait { hold: hold.map(Into::into), ..Wait::of(WaitType::Held) },
             StepWait::HostHeld(node, _) => {

@@ -77,12 +77,6 @@ pub struct ClusterScaling {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub disowned: Vec<Name>,
-    /// `explanation` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_explanation: Option<String>,
-    /// For each of the `decisions`, its `reason` as the page shows it.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub readable_decisions: Vec<String>,
     /// Why the cluster is not as it should be, or why rscaler holds back. `explanation` has the same in sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reasons: Vec<ScalingReason>,
@@ -201,9 +195,6 @@ pub struct Machine {
     /// What it waits for while it comes or leaves.
     #[serde(default)]
     pub waiting: Option<MachineWait>,
-    /// `waiting.reason` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_wait: Option<String>,
 }
 
 /// What a machine waits for.
@@ -280,7 +271,6 @@ impl Machine {
             run: machine.run.map(|run| run.0),
             replaced_because: machine.replace.map(Into::into),
             waiting: None,
-            readable_wait: None,
         }
     }
 }
@@ -292,7 +282,7 @@ impl From<&rscaler_model::ScalingDecision> for ScalingDecision {
             at: at.into(),
             from,
             to,
-            reason,
+            reason: crate::old_wording::scaling_reason(&reason),
             inputs: inputs.into_iter().map(Into::into).collect(),
             dry_run,
         }

@@ -51,9 +51,6 @@ pub struct ScalingPreview {
     pub rules: Vec<RuleWant>,
     /// What it would have done in the past. `null` without `since`, or if there are no samples of that time.
     pub past: Option<ScalingTest>,
-    /// `reason` as the page shows it, if that differs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub readable_reason: Option<String>,
 }
 
 /// A request to check a machine profile.

@@ -239,7 +239,7 @@ fn print_counts_as_csv(counts: &[IncidentCount], options: &ListOptions) -> Done 
 }
 
 fn summary(incident: &Incident) -> String {
-    printable(incident.readable_summary.as_ref().unwrap_or(&incident.summary))
+    printable(&incident.summary)
 }
 
 fn incident_text(incident: &Incident) -> String {
@@ -259,7 +259,7 @@ fn incident_text(incident: &Incident) -> String {
     for entry in &incident.timeline {
         let at = moment(&entry.at);
         let run = entry.run.map(|run| format!(" (run {run})")).unwrap_or_default();
-        lines.push(format!("{at}  {}{run}", cell(entry.readable_text.as_ref().unwrap_or(&entry.text))));
+        lines.push(format!("{at}  {}{run}", cell(&entry.text)));
         let is_of_host = ["evidence", "repair"].contains(&entry.kind.as_str());
         let printed = match &entry.failure {
             Some(why) => format!("Not delivered: {why}"),

@@ -51,8 +51,7 @@ pub(super) fn batch_position(batch_steps: &[u32], index: u32) -> &'static str {
 fn facts(step: &PlannedStep, is_in_batch: bool) -> Vec<String> {
     let mut facts = Vec::new();
     match &step.problem {
-        Some(problem) => facts
-            .push(format!("would fail: {}", printable(step.readable_problem.as_ref().unwrap_or(problem)))),
+        Some(problem) => facts.push(format!("would fail: {}", printable(problem))),
         None if is_in_batch => {}
         None if step.script_chooses => facts.push("on the hosts that its script chooses".to_string()),
         None if step.count > 0 => facts.push(format!("on {}", in_a_row(&step.nodes, step.count))),

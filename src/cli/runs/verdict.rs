@@ -55,11 +55,11 @@ fn exit_status(state: RunState, tasks: &[Task]) -> u8 {
 
 /// Why a run has failed, or what it waits for.
 pub(super) fn reason_of_run(run: &Run) -> Option<String> {
-    run.readable_reason.as_deref().or(run.reason.as_deref()).map(printable)
+    run.reason.as_deref().map(printable)
 }
 
 pub(super) fn reason_of_task(task: &Task) -> Option<String> {
-    task.readable_reason.as_deref().or(task.reason.as_deref()).map(printable)
+    task.reason.as_deref().map(printable)
 }
 
 /// The line for a task that has not succeeded.

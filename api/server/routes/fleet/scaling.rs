@@ -20,7 +20,7 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::runs::act;
 use rscaler_access::{Access, OPERATE};
-use rscaler_types::old_wording::{self, readable};
+use rscaler_types::old_wording;
 use rscaler_types::{
     CheckMachines, ClusterRelease, ClusterScaling, Desired, Forecast, Machine, MachineWait, PreviewRequest,
     Problem, Renewal, RenewalRequest, RenewalStep, ResourceRef, RunStarted, ScalingPreview, ScalingTest,
@@ -188,7 +188,10 @@ async fn planned(handle: &Handle, cluster: &Name) {
 /// Returns what a machine waits for: the reason that its task reports, or else the unfinished step of its run.
 fn waiting(state: &State, node: &Name, machine: &rscaler_model::Machine) -> Option<MachineWait> {
     if let Some(waiting) = state.machine_facts(node).and_then(|facts| facts.waiting.as_ref()) {
-        return Some(MachineWait { reason: waiting.reason.clone(), since: waiting.since.into() });
+        return Some(MachineWait {
+            reason: old_wording::machine_wait(&waiting.reason),
+            since: waiting.since.into(),
+        });
     }
     let run = state.run(machine.run?)?;
     // In a scaling run, any task counts for this machine, because steps with a target run on other hosts.
@@ -221,13 +224,6 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     }
     for sentence in shown.warnings.iter().chain(&scaling_notes::remarks(state, cluster)) {
         shown.explanation += &format!(" {sentence}");
-    }
-    shown.readable_explanation = readable(&shown.explanation, old_wording::reason);
-    shown.readable_decisions =
-        shown.decisions.iter().map(|decision| old_wording::scaling_reason(&decision.reason)).collect();
-    for machine in &mut shown.machines {
-        machine.readable_wait =
-            machine.waiting.as_ref().and_then(|wait| readable(&wait.reason, old_wording::machine_wait));
     }
     Some(shown)
 }
@@ -275,8 +271,6 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
         renewal: None,
         dry_run: false,
         decisions: Vec::new(),
-        readable_explanation: None,
-        readable_decisions: Vec::new(),
         reasons: observed.service.reasons.iter().map(show_reason).collect(),
         hosts: super::placements::of_cluster(state, cluster),
         machines,

@@ -6,7 +6,7 @@ use rscaler_decide::scale::{Held, Verdict};
 use rscaler_model::{Timestamp, Want};
 use rscaler_planners::clusters::Reason;
 use rscaler_state::ClusterSize;
-use rscaler_types::{ScalingReason, Time};
+use rscaler_types::{ScalingReason, Time, old_wording};
 
 /// Says what a cluster does now and why. `retry` is when it may add a host again after the last one failed.
 pub fn explain_scaling(
@@ -34,7 +34,7 @@ pub fn explain_scaling(
             _ => return (text, None),
         };
         let run = failure.run.map_or_else(String::new, |run| format!(" in run {run}"));
-        let why = failure.reason.trim_end_matches('.');
+        let why = old_wording::reason(failure.reason.trim_end_matches('.'));
         return (
             format!("{text} The last new one failed{run} ({why}), so it waits before it tries again."),
             Some(retry.into()),

@@ -11,7 +11,7 @@ use crate::routes::endpoint::Answer;
 use crate::routes::prometheus::querier_for;
 use crate::routes::reply;
 use rscaler_access::VIEW;
-use rscaler_types::old_wording::{self, readable};
+use rscaler_types::old_wording;
 use rscaler_types::{Document, FieldError, Fields, PreviewRequest, Problem, ResourceRef, ScalingPreview};
 
 pub(super) async fn preview(mut request: Request) -> Answer {
@@ -50,7 +50,8 @@ pub(super) async fn preview(mut request: Request) -> Answer {
     let failed = readings.results.values().find_map(|result| result.as_ref().err().cloned());
     let unmatched =
         readings.unmatched.values().next().map(|metric| format!("the cluster has no series of `{metric}`"));
-    let reason = decision.map(|decision| decision.reason).or(failed).or(unmatched);
+    let reason =
+        decision.map(|decision| old_wording::in_host_words(&decision.reason)).or(failed).or(unmatched);
     let past = match since {
         Some(since) => scaling_replay::replay(&request, policy.cluster.clone(), policy, since.0).await?,
         None => None,
@@ -58,7 +59,6 @@ pub(super) async fn preview(mut request: Request) -> Answer {
     reply::ok(&ScalingPreview {
         actual,
         desired: verdict.desired,
-        readable_reason: reason.as_deref().and_then(|why| readable(why, old_wording::in_host_words)),
         reason: reason.unwrap_or_else(|| "no rule asks for more hosts now".to_string()),
         rules: inputs.into_iter().map(Into::into).collect(),
         past,

@@ -148,7 +148,7 @@ async fn graph(mut request: Request) -> Answer {
             series_max: form.limit()?,
             has_extremes,
         };
-        let mut graph = query.evaluate(querier, &querier.options()).map_err(problem)?;
+        let mut graph = query.evaluate(querier, &querier.options()).map_err(problem_of_query)?;
         graph.answer.warnings.extend(gone_samples(querier));
         json::graph(graph, query.series_max)
     })
@@ -195,10 +195,10 @@ async fn evaluate(
     let lookback_ms = form.duration("lookback_delta")?;
     let limit = form.limit()?;
     with_querier(request, form, move |querier, form| {
-        let query = Query::parse(form.text("query").unwrap_or_default()).map_err(problem)?;
+        let query = Query::parse(form.text("query").unwrap_or_default()).map_err(problem_of_query)?;
         let mut options = querier.options();
         options.lookback_ms = lookback_ms.unwrap_or(options.lookback_ms);
-        let mut answer = run(&query, querier, &options).map_err(problem)?;
+        let mut answer = run(&query, querier, &options).map_err(problem_of_query)?;
         answer.warnings.extend(gone_samples(querier));
         json::answer(answer, limit)
     })
@@ -368,9 +368,17 @@ pub(crate) fn querier_for(request: &Request, deadline: Instant) -> Result<(Queri
     Ok((querier, cancel))
 }
 
-pub(super) fn problem(error: Error) -> Problem {
+/// Like [`problem`], but a mistake in PromQL begins as it does in Prometheus.
+fn problem_of_query(error: Error) -> Problem {
     match error {
         Error::BadQuery(_) => form::invalid("query", error),
+        _ => problem(error),
+    }
+}
+
+pub(super) fn problem(error: Error) -> Problem {
+    match error {
+        Error::BadQuery(_) => Problem::malformed(error.to_string()),
         Error::Execution(_) | Error::Limit(_) => too_much(error.to_string()),
         Error::Timeout | Error::Cancelled => {
             timed_out("ask for fewer series, a shorter range or a longer step")

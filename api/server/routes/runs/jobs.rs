@@ -5,7 +5,7 @@ use rscaler_access::{Access, On, VIEW};
 use rscaler_command::{Command, StartJob};
 use rscaler_model::{ActionKind, Kind, Name, Parameter, RunId, Scope, StepPart, Target};
 use rscaler_state::{State, StepPreview, job_queue};
-use rscaler_types::old_wording::{self, readable};
+use rscaler_types::old_wording;
 use rscaler_types::{
     Arguments, JobPlan, JobRequest, JobState, LastRun, List, PlannedStep, Problem, ResourceRef, RunStarted,
     show_arguments, target_of,
@@ -215,11 +215,11 @@ fn planned_step(preview: StepPreview) -> PlannedStep {
     /// A plan names at most this many hosts for a step.
     const NODES_SHOWN_MAX: usize = 1000;
     let step = preview.step;
-    let problem = preview.nodes.clone().err();
+    let problem = preview.nodes.as_ref().err().map(|why| old_wording::reason(why));
     let nodes = preview.nodes.unwrap_or_default();
     PlannedStep {
         title: rscaler_model::step_title(step.action.as_ref(), &preview.action),
-        summary: preview.action.summary(),
+        summary: old_wording::summary(&preview.action),
         target: target_of(&step.target),
         script_chooses: step.target == rscaler_model::Target::Script,
         count: nodes.len(),
@@ -230,7 +230,6 @@ fn planned_step(preview: StepPreview) -> PlannedStep {
         approve: step.approval.is_some(),
         skipped: preview.is_skipped,
         action: step.action,
-        readable_problem: problem.as_deref().and_then(|why| readable(why, old_wording::in_host_words)),
         problem,
     }
 }

@@ -36,7 +36,7 @@ use crate::request::{Query, Request};
 use rscaler_access::{Access, On};
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
-use rscaler_types::old_wording::{self, readable};
+use rscaler_types::old_wording;
 use rscaler_types::{
     Decision, List, RetryRequest, Run, RunStarted, Task, TaskState, UsedProject, Wait, read,
 };
@@ -209,9 +209,7 @@ impl RunRows {
         if let Some(rollout) = &mut run.rollout {
             rollout.waits.clone_from(&self.why_held);
         }
-        run.reason = run.reason.or(self.why_held);
-        run.readable_reason = run.reason.as_deref().and_then(|why| readable(why, old_wording::reason));
-        run.readable_reason = reason_with_title(&run).or(run.readable_reason.take());
+        run.reason = reason_with_title(&run).or(run.reason).or(self.why_held);
         run.wait = self.wait;
         run.for_new_machines = self.for_new_machines;
         run.outcome = self.outcome;
@@ -234,7 +232,7 @@ impl RunRows {
             actions,
             projects: projects.collect(),
             alert,
-            why_held: state.why_held(run.id),
+            why_held: state.why_held(run.id).as_deref().map(old_wording::reason),
             wait: rscaler_state::holds::of_run(state, run.id).map(Wait::from),
             for_new_machines: super::fleet::scaling_notes::for_new_machines(state, run),
             outcome: outcomes::of(state, run),
@@ -246,7 +244,7 @@ impl RunRows {
 /// Returns the run's failure reason with the step's title in place of the script's first line. The stored reason begins with that line,
 /// but people expect the title.
 fn reason_with_title(run: &Run) -> Option<String> {
-    let reason = run.readable_reason.as_ref().or(run.reason.as_ref())?;
+    let reason = run.reason.as_ref()?;
     let mut failed =
         run.steps.iter().filter(|step| step.kind == "command" && step.failed > 0 && step.action.is_none());
     failed.find_map(|step| {
@@ -497,8 +495,7 @@ impl FoundTask {
         shown.failure.clone_from(&self.failure);
         shown.checkpoint.clone_from(&self.checkpoint);
         let reason = self.wait.as_ref().map(|wait| wait.text.clone()).or(shown.reason);
-        let readable_reason = reason.as_deref().and_then(|why| readable(why, old_wording::reason));
-        Task { reason, readable_reason, wait: self.wait.clone(), ..shown }
+        Task { reason, wait: self.wait.clone(), ..shown }
     }
 }
 

@@ -4,7 +4,7 @@ use rscaler_model::facts::{released, template};
 use rscaler_model::{Event, EventKind, Fact, FactCause, FactDetail, Kind};
 
 use super::{EventSeverity, wording};
-use crate::old_wording::{self, in_host_words};
+use crate::old_wording;
 
 /// The severity and the sentence of an event that has this fact.
 pub(in crate::plane) fn describe(event: &Event, fact: &Fact) -> (EventSeverity, String) {
@@ -13,7 +13,7 @@ pub(in crate::plane) fn describe(event: &Event, fact: &Fact) -> (EventSeverity, 
         Some(FactCause::Unknown) => None,
         _ => template::fill(form, &|field| value_of(event, fact, field)),
     };
-    let Some(mut text) = filled else { return (severity, in_host_words(&event.message)) };
+    let Some(mut text) = filled else { return (severity, old_wording::message(&event.message)) };
     if fact.details.contains(&FactDetail::ChangesOmitted) {
         text += "; it is too large to keep its fields here";
     }
@@ -36,7 +36,7 @@ fn value_of(event: &Event, fact: &Fact, field: &str) -> Option<String> {
         ("summary", _) if compares_samples(event) => old_wording::comparison(&stored(field)?),
         ("target", _) => old_wording::target(&stored(field)?),
         ("reason", ClusterScaled | ClusterWouldScale) => old_wording::scaling_reason(&stored(field)?),
-        ("refusal", _) => in_host_words(&stored(field)?),
+        ("refusal", _) => old_wording::in_host_words(&stored(field)?),
         ("reason", _) => old_wording::reason(&stored(field)?),
         _ => stored(field)?,
     })

@@ -40,8 +40,6 @@ export function onSessionEnd(ended: () => void): void {
   hooks.ended = ended;
 }
 
-/** The header that asks the server for readable error messages. */
-const READABLE = "x-rscaler-readable";
 const APPLIED = "x-rscaler-applied";
 /** A peer that lags longer than this is better asked for what it has. */
 const NEWS_MS = 3000;
@@ -102,7 +100,6 @@ async function exchange(input: Request | string, init?: RequestInit): Promise<Re
 export const api = createClient<paths>({ baseUrl: BASE_PATH, fetch: ask });
 api.use({
   onRequest({ request }) {
-    request.headers.set(READABLE, "true");
     if (request.method !== "GET" && hooks.csrf) {
       request.headers.set("x-csrf-token", hooks.csrf);
     }
@@ -174,7 +171,6 @@ export async function send<T>(
     // A page that is being left may still delete what it has made.
     keepalive: method === "DELETE",
     headers: {
-      [READABLE]: "true",
       ...(method === "GET" ? {} : { "x-csrf-token": hooks.csrf }),
       ...(body === undefined || raw ? {} : { "content-type": "application/json" }),
       ...headers,

@@ -35,7 +35,9 @@ async function ask<T>(route: string, fields: Record<string, unknown>, signal: Ab
     signal,
   );
   if (data === undefined) {
-    const { error: detail = "", errorType: code = "" } = (error ?? {}) as Record<string, string>;
+    const { error: message = "", errorType: code = "" } = (error ?? {}) as Record<string, string>;
+    // Only Prometheus's clients expect this prefix.
+    const detail = message.replace(/^invalid parameter "query": /, "");
     throw new ApiError({ status: response.status, code, detail });
   }
   return data;

@@ -5,10 +5,10 @@ use std::ops::Range;
 
 use rscaler_access::VIEW;
 use rscaler_access::caller::Caller;
-use rscaler_model::{DAY, EntryKind, Incident, Kind, Run, RunState, Target, Timestamp};
+use rscaler_model::{DAY, EntryKind, Incident, Kind, Run, RunState, Target, Timestamp, TriggerSource};
 use rscaler_state::State;
 use rscaler_state::host_history::{self, ReachedRun};
-use rscaler_types::old_wording::{self, readable};
+use rscaler_types::old_wording;
 use rscaler_types::{HostChange, IncidentEntry, Problem, ResourceRef, Time};
 use rscaler_util::encodings::Undelivered;
 
@@ -29,7 +29,6 @@ fn line(at: impl Into<Time>, kind: &str, text: String) -> IncidentEntry {
         run: None,
         run_state: None,
         output: String::new(),
-        readable_text: None,
         name: None,
         failure: None,
     }
@@ -37,11 +36,11 @@ fn line(at: impl Into<Time>, kind: &str, text: String) -> IncidentEntry {
 
 /// Rewords the comparison in an alert's summary. This applies only to conditions on a counter, because all other summaries come from
 /// users' templates.
-pub(super) fn readable_comparison(incident: &Incident, text: &str) -> Option<String> {
-    if !incident.alert.labels.contains_key("counter") {
-        return None;
+pub(super) fn reword_comparison(state: &State, incident: &Incident, text: String) -> String {
+    match state.trigger(&incident.trigger).map(|trigger| &trigger.source) {
+        Some(TriggerSource::Conditions(_)) => old_wording::comparison(&text),
+        _ => text,
     }
-    readable(text, old_wording::comparison)
 }
 
 /// Returns the time range of the timeline: from the day before the incident until just after its end.
@@ -213,10 +212,10 @@ fn shown(
         _ => entry.output.clone(),
     };
     let run_state = entry.run.map(|_| entry.outcome.unwrap_or(RunState::Running).into());
-    let readable_text = match entry.kind {
-        EntryKind::Fired | EntryKind::Recovered => readable_comparison(incident, &text),
-        EntryKind::Note | EntryKind::Repair | EntryKind::Removed => readable(&text, old_wording::reason),
-        _ => None,
+    let text = match entry.kind {
+        EntryKind::Fired | EntryKind::Recovered => reword_comparison(state, incident, text),
+        EntryKind::Note => old_wording::reason(&text),
+        _ => text,
     };
     let failure = match (entry.kind, entry.outcome) {
         (EntryKind::Message, Some(RunState::Failed | RunState::Cancelled)) => {
@@ -228,7 +227,6 @@ fn shown(
         run: entry.run.map(|run| run.0),
         run_state,
         output,
-        readable_text,
         name: (entry.kind == EntryKind::Repair).then(|| own.clone()),
         failure,
         ..line(entry.at, kind, text)

@@ -354,19 +354,16 @@ async fn only_a_viewer_of_all_clusters_reads_why_a_shared_inventory_fails() {
 }
 
 #[tokio::test]
-async fn a_readable_problem_suggests_only_names_that_the_caller_may_list() {
+async fn a_problem_suggests_only_names_that_the_caller_may_list() {
     let fixture = two_clusters().await;
     let everywhere = fixture.token("everywhere", json!({"role": "operator"})).await;
     let limited =
         fixture.token("limited", json!({"grants": [{"role": "operator", "clusters": ["web"]}]})).await;
-    for (token, readable, typed, says, suggests) in [
-        (&everywhere, "false", "vaul", "there is no node `vaul`", false),
-        (&everywhere, "true", "vaul", "there is no host `vaul`; did you mean `vault`?", true),
-        (&limited, "true", "vaul", "`vaul`", false),
+    for (token, typed, says, suggests) in [
+        (&everywhere, "vaul", "there is no host `vaul`; did you mean `vault`?", true),
+        (&limited, "vaul", "`vaul`", false),
     ] {
-        let request = fixture
-            .request(Method::POST, "/api/v1/nodes/run", token)
-            .header(rscaler_types::READABLE, readable);
+        let request = fixture.request(Method::POST, "/api/v1/nodes/run", token);
         let response = request.json(&json!({"command": "true", "nodes": [typed]})).send().await.unwrap();
         let problem = response.text().await.unwrap();
         assert!(problem.contains(says), "{problem}");

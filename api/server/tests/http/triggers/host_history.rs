@@ -124,7 +124,7 @@ async fn a_history_has_what_reached_the_host_with_repeats_folded_also_after_its_
     assert_eq!(history.each("count")[..4], [1, 2, 1, 1]);
     assert_eq!(history.each("state")[1..3], ["succeeded", "failed"]);
     let failed = fixture.get("/api/v1/runs?state=failed").await;
-    assert_eq!(failed.each("readable_reason"), ["`Tidy up` failed on 1 of 2"]);
+    assert_eq!(failed.each("reason"), ["`Tidy up` failed on 1 of 2"]);
     let other = fixture.get("/api/v1/nodes/web01/history?limit=2").await;
     assert_eq!(other.each("failed_elsewhere"), [Value::Null, json!(true)]);
     let next = format!("web01/history?cursor={}", other.json()["next"].as_str().unwrap());

@@ -51,7 +51,7 @@ export function Plan({ job, plan, isCheck, isRollback = false }: PlanProps) {
             {!step.skipped && !inBatches.slice(1).includes(index) && <LeftOut hosts={step.left_out} />}
             {!step.skipped && step.problem && (
               <p className="field-error">
-                It would fail: <Words text={step.readable_problem ?? step.problem} />
+                It would fail: <Words text={step.problem} />
               </p>
             )}
           </li>

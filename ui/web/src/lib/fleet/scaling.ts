@@ -195,10 +195,10 @@ const WAIT_MAX_MS = { unmade: 30_000, made: 180_000 };
 
 /** Such as `cannot add 2 hosts: no host of the pool is free`; `null` unless new machines have waited for too long. */
 function blockedText({ machines = [] }: Scaling, now: number): string | null {
-  const reasons = machines.flatMap(({ stage, instance, waiting, readable_wait }) => {
+  const reasons = machines.flatMap(({ stage, instance, waiting }) => {
     const isNew = stage !== "in-service" && stage !== "leaving";
     const waitMax = WAIT_MAX_MS[instance ? "made" : "unmade"];
-    return isNew && waiting && now - Date.parse(waiting.since) >= waitMax ? [readable_wait ?? waiting.reason] : [];
+    return isNew && waiting && now - Date.parse(waiting.since) >= waitMax ? [waiting.reason] : [];
   });
   const [first] = reasons;
   return first ? `cannot add ${plural(reasons.length, "host")}: ${first.replace(/\.$/, "")}` : null;
@@ -209,7 +209,7 @@ export function explanationText(scaling: Scaling, now: number): string {
   const blocked = blockedText(scaling, now);
   return blocked
     ? `It should have ${plural(scaling.desired ?? scaling.actual + scaling.coming, "host")}, but ${blocked}.`
-    : (scaling.readable_explanation ?? scaling.explanation);
+    : scaling.explanation;
 }
 
 /** How a cluster is doing, as a badge. Trouble comes first. */

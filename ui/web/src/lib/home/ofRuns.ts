@@ -42,7 +42,7 @@ export function ofFailedRuns([run, ...others]: [Run, ...Run[]]): Concern {
     // If there is a reason, it names the command.
     const place = placeText(run);
     const where = place === "–" ? "" : `on ${place}: `;
-    const cause = run.reason ? where + (run.readable_reason ?? run.reason) : `${stepText(run)} on ${place}`;
+    const cause = run.reason ? where + run.reason : `${stepText(run)} on ${place}`;
     return {
       id: JSON.stringify(["run", run.id]),
       what: [scheduled, run.job && jobText(run)].filter(Boolean).join(": ") || `Run ${run.id}`,

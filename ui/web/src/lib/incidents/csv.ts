@@ -18,7 +18,7 @@ export function incidentsCsv(incidents: readonly Incident[]): string {
       one.began,
       one.ended,
       (parseSpan(one.duration) ?? 0) / 1000,
-      one.readable_summary ?? one.summary,
+      one.summary,
     ]),
   );
 }

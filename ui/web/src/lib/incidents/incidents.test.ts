@@ -18,7 +18,7 @@ it.each<[Partial<Incident>, string]>([
 it.each<[Partial<Incident>, string]>([
   [{ summary: "`web02` is down." }, "web02 is down"],
   [{ summary: "web021 is slow" }, "web02: web021 is slow"],
-  [{ summary: "load is 3.66, > 2.5", readable_summary: "load 3.66 is above 2.5" }, "web02: load 3.66 is above 2.5"],
+  [{ summary: "load 3.66 is above 2.5" }, "web02: load 3.66 is above 2.5"],
   [{ summary: "few hosts", node: null }, "cluster web: few hosts"],
   [{ summary: "", node: null, cluster: null }, "backlog"],
   [{ summary: "x".repeat(500) }, `web02: ${"x".repeat(140)}…`],

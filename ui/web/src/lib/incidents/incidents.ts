@@ -41,9 +41,9 @@ export function placeOf({ node, cluster }: Incident): string | null {
 
 /** What is wrong, and where: `web02: backlog is 4100`. A summary that names the place stays as it is. */
 export function whatText(incident: Incident): string {
-  const { node, cluster, summary, readable_summary, trigger } = incident;
+  const { node, cluster, summary, trigger } = incident;
   const whole =
-    inPageWords(readable_summary ?? summary)
+    inPageWords(summary)
       .replaceAll("`", "")
       .trim()
       .replace(/\.$/, "") || trigger;

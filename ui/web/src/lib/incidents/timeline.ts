@@ -16,10 +16,6 @@ const TONES: Record<string, Tone> = {
   recovered: "ok",
 };
 
-export function entryText({ text, readable_text }: Entry): string {
-  return readable_text ?? text;
-}
-
 export function toneOfEntry({ type, run_state }: Entry): Tone {
   return run_state ? toneOf(run_state) : (TONES[type] ?? "idle");
 }
@@ -48,7 +44,7 @@ export function repairName(incident: Incident): string | undefined {
 export function marksOfIncident({ timeline = [], node }: Incident): Mark[] {
   return timeline.flatMap((entry, id): Mark[] => {
     const { at, type, run, run_state } = entry;
-    const mark = { id, at: Date.parse(at), title: entryText(entry).replaceAll("`", "") };
+    const mark = { id, at: Date.parse(at), title: entry.text.replaceAll("`", "") };
     if (type === "reboot" && node) {
       return [{ ...mark, to: historyPath(node), tone: MARK_TYPES.change.tone }];
     }

@@ -40,7 +40,7 @@ export function detailsOf(step: Schemas["RunStep"]): { script: string; options: 
   const { details } = step;
   if (!details) {
     return {
-      script: step.readable_summary ?? step.summary,
+      script: step.summary,
       options: [whenText(step.when), approvalText(step)].filter((text) => text !== null),
     };
   }
@@ -53,7 +53,7 @@ export function detailsOf(step: Schemas["RunStep"]): { script: string; options: 
     ...commonOptionsOf(details),
   ].filter((option) => typeof option === "string" && option !== "");
   return {
-    script: script ?? step.readable_summary ?? step.summary,
+    script: script ?? step.summary,
     options: all as string[],
   };
 }

@@ -89,9 +89,6 @@ it("says that the task of a playbook is for all hosts", () => {
 it("tells who asked, and from where", () => {
   expect(causeText({ cause: { type: "person", actor: "user/ada", address: "10.0.0.9" } })).toBe("ada from 10.0.0.9");
   expect(causeText({ cause: { type: "trigger", trigger: "hot" } })).toBe("hot fired");
-  expect(
-    causeText({ cause: { type: "scaling", reason: "it needs 4 nodes" }, readable_cause: "it needs 4 hosts" }),
-  ).toBe("Scaling: it needs 4 hosts");
   expect(causeText({ cause: { type: "scaling", reason: "avg of `load1` is 4" } })).toBe("Scaling: avg of load1 is 4");
 });
 
@@ -131,12 +128,6 @@ it("leads to the time when the trigger fired", () => {
   expect(firingRange(run, minute(6))).toEqual({ from: String(minute(-10)), to: "now" });
   const again = { ...run, created: "2026-12-19T09:00:00Z", retry_of: 7 };
   expect(firingRange(again, minute(600)).to).toBe(String(minute(10)));
-});
-
-it("prefers the readable reason, and leaves any other as it is", () => {
-  const run = { steps: [], reason: "no nodes" } as unknown as Schemas["Run"];
-  expect(reasonText({ ...run, readable_reason: "no hosts" }, [])).toBe("no hosts");
-  expect(reasonText(run, [])).toBe("no nodes");
 });
 
 it("says on how many hosts a playbook failed, not that its only task did", () => {

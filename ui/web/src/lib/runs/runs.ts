@@ -88,7 +88,7 @@ export function placeText(run: Run): string {
 }
 
 /** Why a run was started, in words. */
-export function causeText({ cause, readable_cause }: Pick<Run, "cause" | "readable_cause">): string {
+export function causeText({ cause }: Pick<Run, "cause">): string {
   const name = cause.actor?.split("/").pop();
   const actor = name && cause.address ? `${name} from ${cause.address}` : name;
   switch (cause.type) {
@@ -103,24 +103,19 @@ export function causeText({ cause, readable_cause }: Pick<Run, "cause" | "readab
     case "notification":
       return cause.trigger ? `about ${cause.trigger}` : "notification";
     case "scaling":
-      return `Scaling: ${(readable_cause ?? cause.reason ?? "").replaceAll("`", "")}`;
+      return `Scaling: ${(cause.reason ?? "").replaceAll("`", "")}`;
     default:
       return actor ?? cause.type;
   }
-}
-
-/** Why a run or a task failed, or what it waits for. */
-export function reasonOf(work: Pick<Run, "reason" | "readable_reason"> | undefined): string | null {
-  return work?.readable_reason ?? work?.reason ?? null;
 }
 
 /** The reason of a run, or that of its only task if that knows which of the hosts failed. */
 export function reasonText(run: Run, tasks: readonly Schemas["Task"][]): string | null {
   const [step, ...others] = run.steps;
   if (step && others.length === 0 && FOR_ALL_HOSTS.has(step.type)) {
-    return reasonOf(tasks[0]) ?? reasonOf(run);
+    return tasks[0]?.reason ?? run.reason ?? null;
   }
-  return reasonOf(run);
+  return run.reason ?? null;
 }
 
 /** A group of outputs shows at most this many reasons. */

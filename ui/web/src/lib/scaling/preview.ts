@@ -53,8 +53,7 @@ export function nowText(preview: Preview, policy: Draft, units: Record<string, s
 
 /** From which size to which, and why. */
 export function sizeText({ cluster }: Draft, preview: Preview): string {
-  const { actual, desired } = preview;
-  const reason = preview.readable_reason ?? preview.reason;
+  const { actual, desired, reason } = preview;
   const size =
     actual === desired
       ? `${cluster} keeps ${plural(actual, "host")}`

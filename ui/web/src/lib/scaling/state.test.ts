@@ -18,7 +18,7 @@ function growing(seconds: number, machine: object = {}): Scaling {
     leaving: 0,
     explanation: "It should have 5 hosts: 2 being added.",
     rules: [{ rule: "", nodes: 6, no_data: false }],
-    machines: ["web-4", "web-5"].map((node) => ({ node, stage: "reserved", waiting, readable_wait: FULL, ...machine })),
+    machines: ["web-4", "web-5"].map((node) => ({ node, stage: "reserved", waiting, ...machine })),
   } as never;
 }
 

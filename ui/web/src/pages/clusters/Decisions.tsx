@@ -8,8 +8,7 @@ const SHOWN_MAX = 10;
 
 /** The last decisions about the size of a cluster, with their reasons. */
 export function Decisions({ scaling }: { scaling: Scaling }) {
-  const { decisions, readable_decisions: reasons, failed_run: failedRun } = scaling;
-  const items = decisions.map((one, at) => ({ ...one, reason: reasons?.[at] ?? one.reason }));
+  const { decisions: items, failed_run: failedRun } = scaling;
   const [showsAll, setShowsAll] = useState(false);
   if (items.length === 0) {
     return <Empty title="The size has not been changed yet." />;

@@ -45,7 +45,7 @@ function Facts({ task }: { task: Task }) {
   return (
     <p className="anywhere">
       {task.action && `${task.action}: `}
-      <code>{task.readable_summary ?? task.summary}</code> on{" "}
+      <code>{task.summary}</code> on{" "}
       {task.node ? (
         <Link className="link" to={pathAt(hostPath(task.node), task.created, task.finished)}>
           {task.node}

@@ -52,7 +52,7 @@ export function TaskTerminal({ task, search, showsStep }: { task: Task; search: 
       reason={
         task.reason && task.failure?.type !== "exit-code" ? (
           <p className="term-reason">
-            <Words text={task.readable_reason ?? task.reason} />
+            <Words text={task.reason} />
           </p>
         ) : undefined
       }

@@ -1,7 +1,7 @@
 import { Link } from "react-router";
 import { Words } from "../../components/parts";
 import type { Incident } from "../../lib/incidents/incidents";
-import { type Entry, entryText } from "../../lib/incidents/timeline";
+import type { Entry } from "../../lib/incidents/timeline";
 import { plainText } from "../../lib/output/ansi";
 
 /** What was collected when it first fired. The timeline also has the evidence of later alerts. */
@@ -18,7 +18,7 @@ export function Evidence({ entries }: { entries: Entry[] }) {
         <div key={index}>
           <div className="row nowrap measure-head">
             <p>
-              <Words text={entryText(entry)} />
+              <Words text={entry.text} />
             </p>
             <Link className="link small push" to={`/runs/${entry.run}`}>
               Run {entry.run}

@@ -4,7 +4,7 @@ import { usePrefs } from "../../app/prefs";
 import { Icon } from "../../components/Icon";
 import { When, Words } from "../../components/parts";
 import type { Incident } from "../../lib/incidents/incidents";
-import { type Entry, entryText, lastRepair, oldEdits, toneOfEntry } from "../../lib/incidents/timeline";
+import { type Entry, lastRepair, oldEdits, toneOfEntry } from "../../lib/incidents/timeline";
 import { plainText } from "../../lib/output/ansi";
 import { inputText } from "../../lib/time";
 
@@ -45,7 +45,7 @@ function Text({ entry, startsOpen }: { entry: Entry; startsOpen: boolean }) {
   const { output, run } = entry;
   const [chosen, setOpen] = useState<boolean>();
   const isOpen = chosen ?? startsOpen;
-  const words = <Words text={entryText(entry)} />;
+  const words = <Words text={entry.text} />;
   return (
     <>
       <p>

@@ -5,7 +5,6 @@ import { tasks } from "../../api/queries";
 import { scaling } from "../../api/scaling";
 import { Trouble, Words } from "../../components/parts";
 import { BASE_PATH } from "../../lib/plane/basePath";
-import { reasonOf } from "../../lib/runs/runs";
 import { profileOf, type ScalingForm } from "../../lib/scaling/plan";
 import type { CheckState } from "./useCheck";
 
@@ -49,10 +48,10 @@ function OfRun({ run, cluster }: { run: Schemas["Run"]; cluster: string }) {
   const failed = all.find((task) => task.finished && task.state !== "succeeded" && task.reason);
   const [tone, title, detail] =
     state === "running"
-      ? ["busy", "Checking…", machine?.readable_wait ?? machine?.waiting?.reason]
+      ? ["busy", "Checking…", machine?.waiting?.reason]
       : state === "succeeded"
         ? ["ok", "It works.", "A machine was ready, and the log-in succeeded."]
-        : ["firing", "The check has failed.", reasonOf(failed ?? run)];
+        : ["firing", "The check has failed.", (failed ?? run)?.reason];
   return (
     <p>
       <span className={`dot tone-${tone}`} /> <strong>{title}</strong> <Words text={detail ?? ""} />{" "}

@@ -57,7 +57,7 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
       )}
       {waits && (
         <p className="notice anywhere">
-          It waits: <Words text={(isWaitReason && run.readable_reason) || waits} />
+          It waits: <Words text={waits} />
         </p>
       )}
       {tasks.some(({ state }) => state === "lost") && <p>A lost task may have been done, in part or completely.</p>}
