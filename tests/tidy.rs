@@ -1,6 +1,8 @@
 //! Checks rules for the source code that lints don't cover.
 #![allow(clippy::unwrap_used)]
 
+#[path = "cluster/manual/anchors.rs"]
+mod anchors;
 #[path = "tidy/promises.rs"]
 mod promises;
 

@@ -1,5 +1,6 @@
 //! Tests the manual: its length, its links and its examples, and that the generated reference is up to date.
 
+mod anchors;
 mod commands;
 mod documents;
 mod links;

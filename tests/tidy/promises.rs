@@ -1,14 +1,14 @@
-//! Checks that each promise in `tests/promises` is well-formed, and that the tests which it names exist.
+//! Checks that each promise in `tests/promises` is well-formed, and that the headings and tests which it names exist.
 //!
 //! A promise is a block of `FIELD: TEXT` lines. Empty lines separate the blocks, and `#` starts a comment line.
 
 use std::path::Path;
 
+use super::anchors::anchors;
 use super::function_name;
 
 /// Each field, and whether every block needs it.
-const FIELDS: [(&str, bool); 5] =
-    [("promise", true), ("source", true), ("changed", false), ("broken", false), ("test", true)];
+const FIELDS: [(&str, bool); 4] = [("promise", true), ("source", true), ("broken", false), ("test", true)];
 
 /// A line of a block.
 struct Line<'a> {
@@ -59,23 +59,24 @@ fn check_line(line: &str) -> Result<(), String> {
     let (first_word, rest) = text.trim().split_once(' ').unwrap_or_default();
     match field {
         "promise" | "broken" if !text.trim().is_empty() => Ok(()),
-        "source" if is_version(first_word) && rest.contains(".md") => Ok(()),
-        "source" => Err("write `source: VERSION PAGE.md`".to_string()),
-        "changed" if first_word.strip_suffix(',').is_some_and(is_version) => Ok(()),
-        "changed" => Err("write `changed: VERSION, WHAT HOLDS NOW`".to_string()),
+        "source" => check_source(text.trim()),
         "test" if !rest.is_empty() => check_test(first_word, rest),
         "test" => Err("write `test: PATH NAME`".to_string()),
-        _ => {
-            Err("write `promise:`, `source:`, `changed:`, `broken:` or `test:`, followed by a text"
-                .to_string())
-        }
+        _ => Err("write `promise:`, `source:`, `broken:` or `test:`, followed by a text".to_string()),
     }
 }
 
-/// Whether the text has the form of `0.3.0`.
-fn is_version(text: &str) -> bool {
-    let parts: Vec<&str> = text.split('.').collect();
-    parts.len() == 3 && parts.iter().all(|part| part.parse::<u32>().is_ok())
+fn check_source(source: &str) -> Result<(), String> {
+    let (page, anchor) = source.split_once('#').ok_or("write `source: PAGE.md#ANCHOR`")?;
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(page);
+    let text =
+        std::fs::read_to_string(file).map_err(|error| format!("docs/{page} can't be read: {error}"))?;
+    let anchors = anchors(&text);
+    if anchors.iter().any(|found| found == anchor) {
+        Ok(())
+    } else {
+        Err(format!("docs/{page} has no heading `{anchor}`, only {}", anchors.join(", ")))
+    }
 }
 
 fn check_test(path: &str, name: &str) -> Result<(), String> {
@@ -112,7 +113,7 @@ fn has_rust_test(code: &str, name: &str) -> bool {
 }
 
 #[test]
-fn each_promise_names_tests_that_exist() {
+fn each_promise_names_headings_and_tests_that_exist() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/promises");
     let mut promises = 0;
     let mut found = Vec::new();
@@ -128,7 +129,7 @@ fn each_promise_names_tests_that_exist() {
 
 #[test]
 fn a_malformed_promise_is_reported_with_its_line() {
-    let valid = "# A comment.\npromise: It holds.\nsource: 0.3.0 operate/access.md\nchanged: 0.4.0, it mostly holds.\n\
+    let valid = "# A comment.\npromise: It holds.\nsource: operate/security.md#roles\nbroken: Not always.\n\
                  test: tests/tidy.rs files_stay_small\n";
     assert_eq!(mistakes(&format!("{valid}\n{valid}")), [""; 0]);
     assert_eq!(mistakes(&format!("{valid}{valid}")), ["2: put an empty line between two promises"]);
@@ -136,9 +137,10 @@ fn a_malformed_promise_is_reported_with_its_line() {
         ("test: ", "# ", "2: the block has no line `test:`"),
         ("source: ", "# ", "2: the block has no line `source:`"),
         ("It holds.", "", "2: write `promise:`"),
-        ("0.3.0 ", "", "3: write `source: VERSION"),
-        ("0.4.0, ", "", "4: write `changed: VERSION"),
-        ("changed:", "note:", "4: write `promise:`"),
+        ("#roles", "", "3: write `source: PAGE"),
+        ("security.md", "absent.md", "3: docs/operate/absent.md can't be read"),
+        ("#roles", "#role", "3: docs/operate/security.md has no heading `role`"),
+        ("broken:", "note:", "4: write `promise:`"),
         (" files_stay_small", "", "5: write `test: PATH"),
         ("tidy.rs", "absent.rs", "5: tests/absent.rs can't be read"),
         ("files_stay_small", "files_stay", "5: tests/tidy.rs has no test `files_stay`"),

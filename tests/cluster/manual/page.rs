@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
+use super::anchors::anchors;
+
 /// The page that lists the pages for users.
 pub(super) const INDEX: &str = "docs/README.md";
 /// The page that lists the pages for developers.
@@ -88,12 +90,17 @@ impl Page {
     }
 
     pub(super) fn parse(path: &str, text: &str) -> Page {
-        let mut page = Page { path: path.to_string(), text: text.to_string(), ..Page::default() };
+        let mut page = Page {
+            path: path.to_string(),
+            text: text.to_string(),
+            anchors: anchors(text),
+            ..Page::default()
+        };
         let piece = |offset: usize, content: &str| {
             let line = text[..offset].matches('\n').count() + 1;
             Piece { place: format!("{path}:{line}"), text: content.to_string() }
         };
-        // The text since the start of the last heading or block.
+        // The text since the start of the last block.
         let mut content = String::new();
         let mut language = String::new();
         for (event, range) in Parser::new_ext(text, Options::ENABLE_TABLES).into_offset_iter() {
@@ -101,7 +108,6 @@ impl Page {
                 Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
                     page.links.push(piece(range.start, &dest_url));
                 }
-                Event::Start(Tag::Heading { .. }) => content.clear(),
                 Event::Start(Tag::CodeBlock(kind)) => {
                     content.clear();
                     language = match kind {
@@ -110,11 +116,7 @@ impl Page {
                     };
                 }
                 Event::Text(part) => content.push_str(&part),
-                Event::Code(code) => {
-                    content.push_str(&code);
-                    page.spans.push(piece(range.start, &code));
-                }
-                Event::End(TagEnd::Heading(_)) => page.anchors.push(anchor(&content)),
+                Event::Code(code) => page.spans.push(piece(range.start, &code)),
                 Event::End(TagEnd::CodeBlock) => {
                     page.blocks.push((language.clone(), piece(range.start, &content)))
                 }
@@ -127,12 +129,6 @@ impl Page {
     pub(super) fn blocks_in<'a>(&'a self, language: &'a str) -> impl Iterator<Item = &'a Piece> {
         self.blocks.iter().filter(move |(its, _)| its == language).map(|(_, block)| block)
     }
-}
-
-/// The anchor that GitHub gives a heading.
-pub(super) fn anchor(heading: &str) -> String {
-    let kept = heading.chars().filter(|c| c.is_alphanumeric() || [' ', '-', '_'].contains(c));
-    kept.collect::<String>().to_lowercase().replace(' ', "-")
 }
 
 #[test]

@@ -9,7 +9,7 @@ use rscaler_cli::grammar::{FLAGS, GROUPS, Noun, PHRASES, VERBS};
 use rscaler_cli::list;
 
 use super::{one_line, table, title};
-use crate::manual::page::anchor;
+use crate::manual::anchors::anchor;
 
 /// A description up to this length is repeated, because a link would be no shorter.
 const REPEATED_WORDS_MAX: usize = 8;
