@@ -5,7 +5,7 @@
 # shellcheck source=scripts/tools.sh
 . scripts/tools.sh
 
-builds=${CARGO_TARGET_DIR:-target}/ci
+builds=${CARGO_TARGET_DIR:-target}/debug
 # It holds one archive, which is named after its checksum.
 saved_builds=$cache/ci-builds
 # Builds of versions that are no longer used add up. Beyond this size, about three times that of one build, the cache starts anew.

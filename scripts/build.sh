@@ -5,12 +5,10 @@ export RUSTC_WRAPPER=${RUSTC_WRAPPER:-$PWD/scripts/rustc}
 # Without debug information, panics still name their file and line, and backtraces their functions.
 export CARGO_PROFILE_DEV_DEBUG=${CARGO_PROFILE_DEV_DEBUG:-false}
 
-# What the quickstart and `scripts/test` build: neither the AWS SDK nor jemalloc. Tests need that feature of tokio, so with it the
-# two share all dependencies. `scripts/lint` checks that.
+# What the quickstart builds: neither the AWS SDK nor jemalloc. Tests need that feature of tokio, so with it they can reuse the
+# quickstart's dependencies. `scripts/lint` checks that.
 # shellcheck disable=SC2034
 demo_selection=(--package rscaler --no-default-features --features 'ui,tokio/test-util')
-# shellcheck disable=SC2034
-quick_selection=(--workspace --exclude rscaler-ec2 --exclude rscaler-test-features --no-default-features --features rscaler/ui)
 
 # Incremental compilation slows the first build down. It pays while you work on one crate.
 compile_at_once() {
@@ -29,7 +27,7 @@ test_program() {
     echo "building $2 (the first time takes long, unless scripts/test rest has run)" >&2
     compile_at_once
     ! clippy-driver --version >/dev/null 2>&1 || compile_with_clippy
-    found=$(cargo test --workspace --locked --no-run --profile "${RSCALER_TEST_PROFILE:-ci}" "$1" "$2" \
+    found=$(cargo test --workspace --locked --no-run "$1" "$2" \
         --message-format json-render-diagnostics | sed -n 's/.*"name":"'"$2"'".*"executable":"\([^"]*\)".*/\1/p')
     [ -x "$found" ] || { echo "$2 was not built" >&2; return 1; }
     echo "$found"

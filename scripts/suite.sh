@@ -85,7 +85,7 @@ provide_nextest() {
 
 # nextest COMMAND ARGUMENTS...: nextest on the build of this run, and also on the tests that are marked.
 nextest() {
-    cargo nextest "$1" --locked --cargo-profile "${profile:?}" --run-ignored all "${@:2}"
+    cargo nextest "$1" --locked --run-ignored all "${@:2}"
 }
 
 # without_cached_tools COMMAND...: runs the command so that tests find no tool in the cache. Only nextest stays on the path.

@@ -68,7 +68,7 @@ fn a_step_acts_on_the_nodes_that_it_names_once_each() {
     assert_eq!(events, ["run 1 started on nodes `web05`, `web02`, `web05` and 2 more: `tidy` (true)"]);
     for names in [Vec::new(), vec![name("web01"); Target::NODES_MAX + 1]] {
         let refused = driver.start_as(&Actor::System, nowhere.clone(), these(names)).unwrap_err();
-        assert_eq!(refused.message, "a step names 1 to 1000 nodes");
+        assert_eq!(refused.message, "a step names 1 to 1000 hosts");
     }
 }
 

@@ -748,7 +748,7 @@ fn the_last_node_in_service_stays_although_another_is_on_its_way() {
     let mut driver = serving(1, |_| ());
     set_desired(&mut driver, 2);
     let refused = run_by_hand(&mut driver, "drop").unwrap_err();
-    assert!(refused.message.contains("at least 1 nodes in service"), "{}", refused.message);
+    assert!(refused.message.contains("at least 1 hosts in service"), "{}", refused.message);
 }
 
 #[test]
