@@ -1,11 +1,10 @@
 //! Reads configuration documents from YAML and JSON, as people type them and as editors save them.
 //!
-//! [`decode`] turns bytes into text, and [`parse`] turns that into a [`Node`] for each document. A node keeps each scalar as it
+//! [`parse`] turns a text into a [`Node`] for each document. A node keeps each scalar as it
 //! was typed, because only its field determines whether `1.10` is a number or a text. [`Node::to_document`] decides that by the schema
 //! of the kind. Its result is for [`read_document`](rscaler_types::read_document), which is strict: nothing here refuses a value,
 //! it only writes unambiguous forms in the usual way.
 
-mod encoding;
 mod json;
 mod libyaml;
 pub mod packs;
@@ -17,19 +16,22 @@ pub mod starter;
 mod tests;
 mod tree;
 
-pub use encoding::decode;
 pub use json::Events as JsonEvents;
 pub use libyaml::Events;
 pub use shape::{Form, form_of, parse_flag};
 pub use tree::{Event, Node, Position, Style, Token};
 
 use rscaler_types::Problem;
+use rscaler_util::text::{EncodingError, decode};
 
 /// Why a text can't be parsed into documents. The messages name the line. They quote no value, because a value may be a secret.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The text is not in the format: `YAML`, `JSON`, `UTF-8` or `UTF-16`.
+    /// The bytes are not text.
+    #[error(transparent)]
+    Encoding(#[from] EncodingError),
+    /// The text is not in the format: `YAML` or `JSON`.
     #[error("this is not {0}: {1}")]
     Syntax(&'static str, String),
     /// The text is well-formed as far as it was read, but is ambiguous or exceeds a limit.

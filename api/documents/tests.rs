@@ -151,12 +151,8 @@ fn files_are_read_as_editors_save_them() {
         let expected = [json!({"kind": "file", "content": "ñ\n🚀\n"})];
         for text in [text.to_string(), format!("\u{feff}{text}"), text.replace('\n', "\r\n")] {
             assert_eq!(read(&text).unwrap(), expected, "{text:?}");
-            for order in [u16::to_le_bytes, u16::to_be_bytes] {
-                assert_eq!(read(text.encode_utf16().flat_map(order).collect::<Vec<_>>()).unwrap(), expected);
-            }
         }
     }
-    assert_eq!(read("\u{feff}a: b\n\u{feff}---\nc: d").unwrap(), [json!({"a": "b"}), json!({"c": "d"})]);
 }
 
 #[test]

@@ -185,7 +185,7 @@ impl Context {
         };
         let opened =
             self.handle().keyring().open(&path, sealed).map_err(|error| Problem::internal(&error))?;
-        Ok(String::from_utf8_lossy(&opened).trim().to_string())
+        Ok(rscaler_util::text::decode_lossy(&opened).trim().to_string())
     }
 
     pub(crate) fn forwarder(&self) -> Option<&Forwarder> {

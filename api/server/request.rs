@@ -1,5 +1,6 @@
 //! A request as handlers see it, after it was routed and authenticated.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::pin::Pin;
@@ -21,7 +22,7 @@ use warp::http::{HeaderMap, Method, header};
 use crate::auth;
 use crate::context::Context;
 use crate::limits::bodies::{BodyRoom, Client};
-pub(crate) use crate::query::{Query, unescape};
+pub(crate) use crate::query::Query;
 use crate::sync_stream::SyncStream;
 use rscaler_access::caller::Caller;
 use rscaler_access::{ADMINISTER, Access, Permit};
@@ -418,9 +419,14 @@ fn body_too_large(bytes_max: usize) -> Problem {
     Problem::too_large(format!("the body is too large: at most {} here", size_text(bytes_max)))
 }
 
+/// Decodes a body as text.
+pub(crate) fn text_of(body: &[u8]) -> Result<Cow<'_, str>, Problem> {
+    rscaler_util::text::decode(body).map_err(|error| Problem::malformed(error.to_string()))
+}
+
 /// Parses a body as JSON. Duplicate fields are errors.
 pub(crate) fn json_of(body: &[u8]) -> Result<serde_json::Value, Problem> {
-    let UniqueFields(value) = serde_json::from_slice(body)
+    let UniqueFields(value) = serde_json::from_str(&text_of(body)?)
         .map_err(|error| Problem::malformed(format!("this is not JSON: {error}")))?;
     Ok(value)
 }

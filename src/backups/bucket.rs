@@ -58,7 +58,12 @@ impl Bucket {
             }
             None => None,
         };
-        let ca = bucket.ca.as_ref().map(|ca| rscaler_inventory::bytes(handle, ca, |_| ())).transpose()?;
+        let ca = bucket
+            .ca
+            .as_ref()
+            .map(|ca| rscaler_inventory::text(handle, ca, |_| ()))
+            .transpose()?
+            .map(String::into_bytes);
         Bucket::with_credentials(bucket, credentials, ca.as_deref())
     }
 

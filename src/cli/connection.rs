@@ -50,12 +50,12 @@ fn builder(context: Context) -> Result<Builder, Failure> {
 fn read_certificates(paths: &str) -> Result<Vec<u8>, Failure> {
     let mut all = Vec::new();
     for path in paths.split(',').map(str::trim).filter(|path| !path.is_empty()) {
-        let pem =
-            std::fs::read(path).map_err(|error| Failure::Usage(format!("cannot read {path}: {error}")))?;
-        if !pem.windows(27).any(|text| text == b"-----BEGIN CERTIFICATE-----") {
+        let pem = rscaler_util::text::read_file(path)
+            .map_err(|error| Failure::Usage(format!("cannot read {path}: {error}")))?;
+        if !pem.contains("-----BEGIN CERTIFICATE-----") {
             return Err(Failure::Usage(format!("there is no certificate (PEM) in {path}")));
         }
-        all.extend_from_slice(&pem);
+        all.extend_from_slice(pem.as_bytes());
         all.push(b'\n');
     }
     Ok(all)

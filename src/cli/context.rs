@@ -103,7 +103,7 @@ fn path() -> anyhow::Result<PathBuf> {
 
 fn read() -> anyhow::Result<ContextFile> {
     let Ok(path) = path() else { return Ok(ContextFile::default()) };
-    match std::fs::read_to_string(&path) {
+    match rscaler_util::text::read_file(&path) {
         Ok(text) => serde_norway::from_str(&text).with_context(|| format!("{} is not right", path.display())),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(ContextFile::default()),
         Err(error) => Err(error).with_context(|| format!("cannot read {}", path.display())),

@@ -8,10 +8,8 @@ use std::io::{self, BufRead, IsTerminal, Write};
 /// Standard input can't be read.
 pub fn secret_line(what: &str) -> io::Result<String> {
     let stdin = io::stdin();
-    let mut line = String::new();
     if !stdin.is_terminal() {
-        stdin.lock().read_line(&mut line)?;
-        return Ok(line.trim_end_matches(['\n', '\r']).to_string());
+        return read_line(&stdin);
     }
     eprint!("{what}: ");
     io::stderr().flush()?;
@@ -19,9 +17,14 @@ pub fn secret_line(what: &str) -> io::Result<String> {
     let mut hidden = shown.clone();
     hidden.local_modes.remove(rustix::termios::LocalModes::ECHO);
     rustix::termios::tcsetattr(&stdin, rustix::termios::OptionalActions::Now, &hidden)?;
-    let read = stdin.read_line(&mut line);
+    let line = read_line(&stdin);
     rustix::termios::tcsetattr(&stdin, rustix::termios::OptionalActions::Now, &shown)?;
     eprintln!();
-    read?;
-    Ok(line.trim_end_matches(['\n', '\r']).to_string())
+    line
+}
+
+fn read_line(stdin: &io::Stdin) -> io::Result<String> {
+    let mut line = Vec::new();
+    stdin.lock().read_until(b'\n', &mut line)?;
+    Ok(rscaler_util::text::decode(&line)?.trim_end_matches(['\n', '\r']).to_string())
 }

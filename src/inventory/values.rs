@@ -6,6 +6,7 @@ use rscaler_handle::Handle;
 use rscaler_model::secrets::Keyring;
 use rscaler_model::{Argument, Credential, Kind, Name, Parameter, RunId, Sealed, Secret, Spec, Value};
 use rscaler_state::State;
+use rscaler_util::text::{EncodingError, decode, decode_lossy};
 
 /// Stands for "no run". No real run has this id, because runs are numbered from 1.
 const NO_RUN: RunId = RunId(0);
@@ -36,8 +37,8 @@ pub enum ValueError {
         detail: String,
     },
     /// The value must be text, but is not UTF-8.
-    #[error("{0} is not text (UTF-8)")]
-    NotText(String),
+    #[error("{0}: {1}")]
+    NotText(String, EncodingError),
 }
 
 /// A value that was found while the state was locked. It is decrypted later.
@@ -121,14 +122,16 @@ impl Found {
         }
     }
 
+    /// Decodes the value. Files and secrets are stored as bytes, and even an inline text may begin with a byte order mark.
     pub(super) fn text(self, keyring: &Keyring) -> Result<String, ValueError> {
         let what = match &self {
-            Found::Inline(_) => String::new(),
+            Found::Inline(text) => return Ok(decode_lossy(text.as_bytes()).into_owned()),
             Found::SealedHere(path, _) => format!("`{path}`"),
             Found::Sealed(name, _) => format!("the secret `{name}`"),
             Found::File(name, _) => format!("the file `{name}`"),
         };
-        String::from_utf8(self.bytes(keyring)?).map_err(|_| ValueError::NotText(what))
+        let bytes = self.bytes(keyring)?;
+        decode(&bytes).map(String::from).map_err(|error| ValueError::NotText(what, error))
     }
 }
 

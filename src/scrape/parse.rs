@@ -80,7 +80,7 @@ pub(crate) fn parse_while(
     if body.len() > BODY_BYTES_MAX {
         return Err(body_too_large());
     }
-    let text = decode(body, format)?;
+    let text = rscaler_util::text::decode_lossy(body);
     let mut parser = Parser {
         at: Cursor::new(&text),
         is_text: format == Format::Text,
@@ -104,26 +104,6 @@ pub(crate) fn parse_while(
 pub(crate) fn body_too_large() -> Error {
     let most = BODY_BYTES_MAX >> 20;
     Error::TooLarge(format!("the answer is larger than {most} MiB: let the exporter send fewer metrics"))
-}
-
-/// The body as text. Only plain comments may be in another encoding than UTF-8.
-fn decode(body: &[u8], format: Format) -> Result<Cow<'_, str>, Error> {
-    if let Ok(text) = str::from_utf8(body) {
-        return Ok(Cow::Borrowed(text));
-    }
-    let mut text = String::with_capacity(body.len());
-    for (line, number) in body.split_inclusive(|byte| *byte == b'\n').zip(1..) {
-        let comment = line.trim_ascii_start().strip_prefix(b"#").map(<[u8]>::trim_ascii_start);
-        let is_plain = comment.is_some_and(|text| !text.starts_with(b"HELP") && !text.starts_with(b"TYPE"));
-        match str::from_utf8(line) {
-            Ok(line) => text.push_str(line),
-            Err(_) if is_plain && format == Format::Text => text.push('\n'),
-            Err(_) => {
-                return Err(Error::Parse(format!("line {number}: expected UTF-8, but found other bytes")));
-            }
-        }
-    }
-    Ok(Cow::Owned(text))
 }
 
 struct Parser<'a> {

@@ -34,7 +34,8 @@ fn the_text_format_is_read_with_all_its_liberties() {
     ];
     assert_eq!(lines(body, Text), expected);
     assert!(lines("", Text).is_empty());
-    assert_eq!(parse(b"# caf\xe9\na 1\n", Text, &|_| true, 1).unwrap().scraped, 1);
+    let latin_1 = b"# caf\xe9\n# HELP a caf\xe9\na{b=\"caf\xe9\"} 1\n";
+    assert_eq!(parse(latin_1, Text, &|_| true, 1).unwrap().scraped, 1);
 }
 
 #[test]
@@ -127,7 +128,6 @@ fn an_error_names_the_line_and_what_was_expected() {
         assert!(message.starts_with("line 2: ") && message.contains(expected), "{line:?}: {message}");
     }
     assert!(refusal("a 1\n", OpenMetrics).to_string().contains("expected `# EOF`"));
-    assert!(refusal(b"a 1\nb{c=\"\xff\"} 1", Text).to_string().starts_with("line 2: expected UTF-8"));
 }
 
 #[test]

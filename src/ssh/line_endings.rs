@@ -2,13 +2,12 @@
 
 use std::borrow::Cow;
 
-/// Returns the script without a byte order mark, and with LF instead of CR LF if any of its lines ends that way. Lines that end with CR
+/// Returns the script with LF instead of CR LF if any of its lines ends that way. Lines that end with CR
 /// alone get LF too.
 ///
 /// Only line breaks outside of quotes count, and none within or after a here-document. Other CRs are data, as in `printf 'GET /
 /// HTTP/1.0<CR><LF>'`.
 pub(super) fn to_unix(script: &str) -> Cow<'_, str> {
-    let script = script.strip_prefix('\u{feff}').unwrap_or(script);
     if !script.contains('\r') {
         return script.into();
     }
@@ -104,8 +103,7 @@ mod tests {
     fn what_windows_adds_is_removed() {
         for (saved, meant) in [
             ("mkdir app\r\necho done\r\n", "mkdir app\necho done\n"),
-            ("\u{feff}#!/bin/bash\r\necho 1\r", "#!/bin/bash\necho 1"),
-            ("\u{feff}uptime", "uptime"),
+            ("#!/bin/bash\r\necho 1\r", "#!/bin/bash\necho 1"),
             ("uptime\r", "uptime"),
             ("#!/bin/sh\n# it's new\nmkdir app\r\ncd app\r\n", "#!/bin/sh\n# it's new\nmkdir app\ncd app\n"),
             ("printf 'a\r\n'\ncat <<E\r\nb\r\nE\r\n", "printf 'a\r\n'\ncat <<E\nb\nE\n"),

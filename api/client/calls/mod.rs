@@ -16,16 +16,12 @@ pub use runs::{RunFilter, RunSearch, TaskFilter, search_runs_by_cause};
 pub use samples::{PromqlGraph, promql_graph};
 pub use triggers::incident_summary;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
 /// Escapes text that becomes one segment of a path, so that `../x` is looked up as a name and leads nowhere else.
 pub(super) fn segment(text: &str) -> String {
-    let mut out = String::new();
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) {
-            out.push(char::from(byte));
-        } else {
-            out.push_str(&format!("%{byte:02X}"));
-        }
-    }
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+    let out = utf8_percent_encode(text, RESERVED).to_string();
     // Escape a segment that has only dots, because `..` would refer to the parent path.
     if out.bytes().all(|byte| byte == b'.') { out.replace('.', "%2E") } else { out }
 }

@@ -3,16 +3,12 @@
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use rscaler_documents::decode;
-
-use super::notes::Notes;
+use rscaler_util::text::{EncodingError, decode};
 
 /// Limit (Inventories): The total size of the files of one import. A file that is included twice counts twice.
 const BYTES_MAX: usize = 32 << 20;
 /// An import reads at most this many files and directories.
 const FILES_MAX: usize = 100_000;
-/// The characters of the bytes 0x80 to 0x9f in Windows-1252. All other bytes are their own code points.
-const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 
 /// Why a file or a directory can't be imported. `name` is its path, or `standard input`.
 #[derive(Debug, thiserror::Error)]
@@ -25,8 +21,8 @@ pub enum FileError {
     TooManyFiles { name: String },
     #[error("{name} is not a directory")]
     NotADirectory { name: String },
-    #[error("{name} is not text: save it as UTF-8")]
-    NotText { name: String },
+    #[error("{name}: {error}")]
+    Encoding { name: String, error: EncodingError },
     #[error("{name} is a workbook or an archive: save the sheet as CSV")]
     Workbook { name: String },
     #[error("{name} is a key, not a file with hosts")]
@@ -84,7 +80,7 @@ pub(super) struct Reader {
 
 impl Reader {
     /// Reads a file; `-` is standard input.
-    pub(super) fn read(&mut self, path: &Path, notes: &mut Notes) -> Result<File, FileError> {
+    pub(super) fn read(&mut self, path: &Path) -> Result<File, FileError> {
         self.count(path)?;
         // Read one byte more than is allowed, so that a larger file is refused and not truncated.
         let limit = (BYTES_MAX - self.bytes) as u64 + 1;
@@ -102,15 +98,7 @@ impl Reader {
         if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
             return Err(FileError::Workbook { name });
         }
-        // Remove the byte order mark, because Windows-1252 would decode it as three letters.
-        let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes);
-        let text = decode(bytes).unwrap_or_else(|_| {
-            notes.remark(&name, "it is not UTF-8, and was read as Windows-1252");
-            bytes.iter().copied().map(windows_1252).collect::<String>().into()
-        });
-        if text.contains('\0') {
-            return Err(FileError::NotText { name });
-        }
+        let text = decode(&bytes).map_err(|error| FileError::Encoding { name: name.clone(), error })?;
         let text = normalize(&text);
         if ["-----BEGIN ", "PuTTY-User-Key-File"].iter().any(|start| text.trim_start().starts_with(start)) {
             return Err(FileError::Key { name });
@@ -142,13 +130,7 @@ impl Reader {
     }
 }
 
-/// Converts line endings to `\n`, and removes zero-width spaces, byte order marks and Ctrl-Z. Concatenated files have byte order marks
-/// in the middle, and DOS ends a file with Ctrl-Z.
+/// Converts line endings to `\n`, and removes invisible characters: zero-width spaces, and the Ctrl-Z with which DOS ends a file.
 fn normalize(text: &str) -> String {
     text.replace("\r\n", "\n").replace('\r', "\n").replace(['\u{feff}', '\u{200b}', '\x1a'], "")
-}
-
-fn windows_1252(byte: u8) -> char {
-    let special = byte.checked_sub(0x80).and_then(|index| WINDOWS_1252.chars().nth(index.into()));
-    special.unwrap_or(byte.into())
 }

@@ -59,8 +59,7 @@ pub struct Listed {
 /// # Errors
 /// The text is not an inventory. The message quotes no value.
 pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, Error> {
-    let text = rscaler_documents::decode(bytes)?;
-    let file = File::pasted(&text);
+    let file = File::pasted(&rscaler_util::text::decode_lossy(bytes));
     if file.text.trim_start().starts_with('<') {
         return Err(Error::Markup);
     }

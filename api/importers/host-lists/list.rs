@@ -28,7 +28,7 @@ pub(super) enum LineError {
 
 /// The hosts of a list or a CSV file. `columns` are the titles of a file without a header.
 pub fn read(path: &Path, columns: Option<&[String]>, notes: &mut Notes) -> Result<Vec<Host>, Error> {
-    let file = Reader::default().read(path, notes)?;
+    let file = Reader::default().read(path)?;
     let hosts = match table::read(&file, columns, notes)? {
         Some(hosts) => hosts,
         None => read_lines(&file, notes)?,

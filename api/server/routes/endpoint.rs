@@ -347,7 +347,7 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
             }
         }
         for param in &mut request.params {
-            *param = crate::request::unescape(&param.replace('+', "%2B"))?;
+            *param = percent_encoding::percent_decode_str(param).decode_utf8_lossy().into_owned();
         }
         if endpoint.access != Access::Public {
             catch_up(&ctx, &request.headers).await?;

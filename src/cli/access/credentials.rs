@@ -1,7 +1,7 @@
 //! `user`, `token`, `secret`. Passwords and secrets are read from standard input and never from the command line, which
 //! everybody on the machine can see.
 
-use std::io::{IsTerminal, Read};
+use std::io::IsTerminal;
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand, ValueEnum};
@@ -213,8 +213,7 @@ impl SecretArgs {
 pub(crate) fn read_secret(what: &str) -> Result<String, Failure> {
     let stdin = std::io::stdin();
     if !stdin.is_terminal() {
-        let mut text = String::new();
-        stdin.lock().read_to_string(&mut text)?;
+        let text = rscaler_util::text::read(stdin).context("cannot read standard input")?;
         return Ok(text
             .strip_suffix('\n')
             .map_or(text.clone(), |line| line.trim_end_matches('\r').to_string()));

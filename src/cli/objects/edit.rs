@@ -50,7 +50,7 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
     loop {
         std::fs::write(&file.path, with_notes(&notes, &text))?;
         let edited = match run_editor(&file.path) {
-            Ok(()) => match rscaler_documents::decode(&std::fs::read(&file.path)?) {
+            Ok(()) => match rscaler_util::text::decode(&std::fs::read(&file.path)?) {
                 Ok(edited) => without_notes(&edited),
                 Err(error) => return Err(file.keep_if(true, Failure::Failed(error.to_string()))),
             },

@@ -1,6 +1,5 @@
 //! The files that `apply` reads. The file and line of each document and field are remembered, so that errors can show them.
 
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use rscaler_documents::{Error, Node};
@@ -109,18 +108,16 @@ impl Sources {
 impl Source {
     fn read(path: &Path) -> Result<Source, Failure> {
         if path.as_os_str() != "-" {
-            let bytes = std::fs::read(path).map_err(|error| cannot_read(path, &error))?;
-            return Source::new(path.display().to_string(), &bytes);
+            let text = rscaler_util::text::read_file(path).map_err(|error| cannot_read(path, &error))?;
+            return Source::new(path.display().to_string(), &text);
         }
-        let mut bytes = Vec::new();
-        std::io::stdin()
-            .read_to_end(&mut bytes)
+        let text = rscaler_util::text::read(std::io::stdin())
             .map_err(|error| Failure::Failed(format!("cannot read standard input: {error}")))?;
-        Source::new("standard input".to_string(), &bytes)
+        Source::new("standard input".to_string(), &text)
     }
 
-    fn new(name: String, bytes: &[u8]) -> Result<Source, Failure> {
-        match rscaler_documents::decode(bytes).and_then(|text| rscaler_documents::parse(&text)) {
+    fn new(name: String, text: &str) -> Result<Source, Failure> {
+        match rscaler_documents::parse(text) {
             Ok(documents) => Ok(Source { name, documents }),
             Err(Error::Syntax(format, why)) => Err(Failure::Failed(format!("{name} is not {format}: {why}"))),
             Err(error) => Err(Failure::Failed(format!("{name}: {error}"))),
@@ -138,12 +135,12 @@ mod tests {
     use super::*;
 
     fn source(name: &str, text: &str) -> Source {
-        Source::new(name.to_string(), text.as_bytes()).unwrap()
+        Source::new(name.to_string(), text).unwrap()
     }
 
     #[test]
     fn a_field_given_twice_is_found_in_the_file_where_it_was_made() {
-        let text = b"kind: cluster\nname: a\nname: b\n";
+        let text = "kind: cluster\nname: a\nname: b\n";
         let message = Source::new("fleet.yaml".to_string(), text).err().unwrap().message().unwrap();
         assert_eq!(message, "fleet.yaml: `name` is given twice at line 3 column 1");
     }
@@ -189,7 +186,7 @@ mod tests {
 
     #[test]
     fn invalid_yaml_is_reported_with_file_and_line() {
-        let failure = Source::new("fleet.yaml".to_string(), b"kind: node\nname: [\n").err().unwrap();
+        let failure = Source::new("fleet.yaml".to_string(), "kind: node\nname: [\n").err().unwrap();
         let message = failure.message().unwrap();
         assert!(message.starts_with("fleet.yaml is not YAML: ") && message.contains("line 3"), "{message}");
     }

@@ -115,9 +115,9 @@ pub(crate) async fn request(client: &Client, format: Format, args: ApiArgs) -> D
 
 fn read_body(file: &std::path::Path) -> Result<Body, Failure> {
     let text = if file.as_os_str() == "-" {
-        std::io::read_to_string(std::io::stdin())
+        rscaler_util::text::read(std::io::stdin())
     } else {
-        std::fs::read_to_string(file)
+        rscaler_util::text::read_file(file)
     };
     let text = text.map_err(|error| Failure::Usage(format!("cannot read {}: {error}", file.display())))?;
     Ok(serde_json::from_str(&text).map_or(Body::Yaml(text), Body::Json))

@@ -1,6 +1,6 @@
 //! `run`: runs a command, an action or a local script on the hosts that are chosen by cluster, name or labels.
 
-use std::io::{IsTerminal, Read};
+use std::io::IsTerminal;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -224,8 +224,10 @@ impl RunArgs {
         };
         let mut stdin = None;
         if self.stdin {
-            let mut text = String::new();
-            std::io::stdin().read_to_string(&mut text)?;
+            // The input is not decoded, because the command must get the same bytes, even NUL or a byte order mark.
+            let text = std::io::read_to_string(std::io::stdin()).map_err(|error| {
+                Failure::Failed(format!("cannot read standard input: {error}. `--stdin` takes only UTF-8"))
+            })?;
             stdin = Some(Text::Inline(text));
         } else if has_unread_input() {
             eprintln!("warning: the command does not get standard input: add --stdin to pass it");

@@ -107,9 +107,8 @@ pub fn parse(form: &Parse, output: &Printed<'_>) -> Result<Parsed, ParseError> {
     if output.stdout.len() > OUTPUT_BYTES_MAX {
         return Err(ParseError::TooLarge { bytes: output.stdout.len(), bytes_max: OUTPUT_BYTES_MAX });
     }
-    // Windows programs begin their output with a byte order mark, which would become a part of the first name.
-    let output =
-        &Printed { stdout: output.stdout.strip_prefix(b"\xef\xbb\xbf").unwrap_or(output.stdout), ..*output };
+    let text = rscaler_util::text::decode_lossy(output.stdout);
+    let output = &Printed { stdout: text.as_bytes(), ..*output };
     if let Parse::Nagios = form {
         return nagios::parse(output);
     }
@@ -120,11 +119,11 @@ pub fn parse(form: &Parse, output: &Printed<'_>) -> Result<Parsed, ParseError> {
         return Err(ParseError::Empty);
     }
     match form {
-        Parse::Number => number::parse(output.stdout),
-        Parse::Pairs => pairs::parse(output.stdout),
+        Parse::Number => number::parse(&text),
+        Parse::Pairs => pairs::parse(&text),
         Parse::Json => json::parse(output.stdout),
-        Parse::Prometheus => prometheus::parse(output.stdout),
-        Parse::Regex(pattern) => regex::parse(pattern, output.stdout),
+        Parse::Prometheus => prometheus::parse(&text),
+        Parse::Regex(pattern) => regex::parse(pattern, &text),
         Parse::Nagios => nagios::parse(output),
     }
 }

@@ -40,7 +40,6 @@ pub(super) fn parse(output: &Printed<'_>) -> Result<Parsed, ParseError> {
     // The exit code comes first, so that it is not dropped if a plugin prints too many items.
     readings.push(Some(EXIT_CODE), f64::from(code));
     for line in performance_data(output.stdout) {
-        // The conversion is lossy, so that a label in Latin-1 can still be used.
         items(&String::from_utf8_lossy(line), &mut readings);
     }
     readings.finish(|| ParseError::Empty)

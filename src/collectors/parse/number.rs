@@ -4,11 +4,10 @@ use super::readings::Readings;
 use super::text::{excerpt, finite};
 use super::{ParseError, Parsed};
 
-pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
-    let trimmed = stdout.trim_ascii();
-    let text = std::str::from_utf8(trimmed).unwrap_or_default();
+pub(super) fn parse(stdout: &str) -> Result<Parsed, ParseError> {
+    let text = stdout.trim_ascii();
     let Some(value) = finite(text) else {
-        return Err(ParseError::NotANumber { output: excerpt(trimmed), hint: hint(text) });
+        return Err(ParseError::NotANumber { output: excerpt(text.as_bytes()), hint: hint(text) });
     };
     let mut readings = Readings::default();
     readings.push(None, value);
@@ -56,7 +55,7 @@ mod tests {
             ("white space around", " \t\n -3.5 \n\n", -3.5),
             ("exponent", "1e3\n", 1000.0),
         ] {
-            let parsed = parse(stdout.as_bytes()).unwrap();
+            let parsed = parse(stdout).unwrap();
             assert_eq!(parsed.readings.len(), 1, "{name}");
             assert_eq!(
                 (parsed.readings[0].instance.as_deref(), parsed.readings[0].value),
@@ -70,20 +69,19 @@ mod tests {
     #[test]
     fn anything_else_is_an_error_that_quotes_it() {
         for (stdout, message) in [
-            (&b"1,234\n"[..], "expected one number, got \"1,234\"; write numbers without commas"),
-            (b"12\n13\n", "expected one number, got \"12\\n13\"; there is more than one line"),
+            ("1,234\n", "expected one number, got \"1,234\"; write numbers without commas"),
+            ("12\n13\n", "expected one number, got \"12\\n13\"; there is more than one line"),
             (
-                b"0.5 0.4 0.3 1/100 4242",
+                "0.5 0.4 0.3 1/100 4242",
                 "expected one number, got \"0.5 0.4 0.3 1/100 4242\"; there is more than one word",
             ),
-            (b"12%", "expected one number, got \"12%\"; print it without a unit"),
-            (b"340 ms", "expected one number, got \"340 ms\"; there is more than one word"),
-            (b"NaN", "expected one number, got \"NaN\"; a sample must be finite"),
-            (b"-inf", "expected one number, got \"-inf\"; a sample must be finite"),
-            (b"1e400", "expected one number, got \"1e400\""),
-            (b"cat: x: No such file", "expected one number, got \"cat: x: No such file\""),
-            (b"\x1b[31m5", "expected one number, got \"\\u{1b}[31m5\""),
-            (b"\xff5", "expected one number, got \"\\xff5\""),
+            ("12%", "expected one number, got \"12%\"; print it without a unit"),
+            ("340 ms", "expected one number, got \"340 ms\"; there is more than one word"),
+            ("NaN", "expected one number, got \"NaN\"; a sample must be finite"),
+            ("-inf", "expected one number, got \"-inf\"; a sample must be finite"),
+            ("1e400", "expected one number, got \"1e400\""),
+            ("cat: x: No such file", "expected one number, got \"cat: x: No such file\""),
+            ("\x1b[31m5", "expected one number, got \"\\u{1b}[31m5\""),
         ] {
             assert_eq!(parse(stdout).unwrap_err().to_string(), message);
         }

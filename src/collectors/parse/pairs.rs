@@ -1,21 +1,17 @@
 //! The form `pairs`: lines `name=value` or `name value`.
 
 use super::readings::Readings;
-use super::text::{excerpt, finite, lines};
+use super::text::{excerpt, finite};
 use super::{ParseError, Parsed};
 
-pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
+pub(super) fn parse(stdout: &str) -> Result<Parsed, ParseError> {
     let mut readings = Readings::default();
-    for (number, line) in lines(stdout) {
+    for (number, line) in (1..).zip(stdout.lines()) {
         let line = line.trim_ascii();
-        if line.is_empty() || line.starts_with(b"#") {
+        if line.is_empty() || line.starts_with('#') {
             continue;
         }
-        let Ok(text) = std::str::from_utf8(line) else {
-            readings.bad_line(number, line, "not UTF-8");
-            continue;
-        };
-        match pair(text) {
+        match pair(line) {
             Ok((name, value)) => {
                 if has_value(name) {
                     readings.warn(|| {
@@ -25,12 +21,12 @@ pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
                 }
                 readings.push(Some(name), value);
             }
-            Err(reason) => readings.bad_line(number, line, reason),
+            Err(reason) => readings.bad_line(number, line.as_bytes(), reason),
         }
     }
     readings.finish(|| ParseError::NoValue {
         what: "there are only comments",
-        output: excerpt(stdout.trim_ascii()),
+        output: excerpt(stdout.trim_ascii().as_bytes()),
     })
 }
 
@@ -80,20 +76,20 @@ mod tests {
             ("name that is a number", "1 2", ("1", 2.0)),
             ("carriage return", "a=1\r", ("a", 1.0)),
         ] {
-            assert_eq!(named(&parse(line.as_bytes()).unwrap()), [pair], "{name}");
+            assert_eq!(named(&parse(line).unwrap()), [pair], "{name}");
         }
     }
 
     #[test]
     fn comments_and_empty_lines_are_skipped() {
-        let parsed = parse(b"# head\n\na=1\n   \n  # b=2\nc 3\n").unwrap();
+        let parsed = parse("# head\n\na=1\n   \n  # b=2\nc 3\n").unwrap();
         assert_eq!(named(&parsed), [("a", 1.0), ("c", 3.0)]);
         assert!(parsed.warnings.is_empty());
     }
 
     #[test]
     fn bad_lines_beside_good_ones_are_warnings() {
-        let parsed = parse(b"a=1\nb=many\nc 1 2\nword\n=5\nd=1,5\n\xff=1\n").unwrap();
+        let parsed = parse("a=1\nb=many\nc 1 2\nword\n=5\nd=1,5\n").unwrap();
         assert_eq!(named(&parsed), [("a", 1.0)]);
         assert_eq!(
             parsed.warnings.shown,
@@ -103,7 +99,6 @@ mod tests {
                 "line 4: expected name=value or name value: \"word\"",
                 "line 5: the name is missing: \"=5\"",
                 "line 6: the value is not a number: \"d=1,5\"",
-                "line 7: not UTF-8: \"\\xff=1\"",
             ]
         );
     }
@@ -113,18 +108,18 @@ mod tests {
         for (line, warnings) in
             [("a=1 b=2", 1), ("a=1, b=2", 1), ("a=1 000", 1), ("cmd=ls=3", 0), ("a{b=\"1\"} 2", 0)]
         {
-            assert_eq!(parse(line.as_bytes()).unwrap().warnings.shown.len(), warnings, "{line}");
+            assert_eq!(parse(line).unwrap().warnings.shown.len(), warnings, "{line}");
         }
     }
 
     #[test]
     fn bad_lines_alone_are_an_error_that_names_the_first() {
-        let error = parse(b"# x\nload is high\n").unwrap_err();
+        let error = parse("# x\nload is high\n").unwrap_err();
         assert_eq!(error.to_string(), "line 2: the value is not a number: \"load is high\"");
     }
 
     #[test]
     fn only_comments_are_an_error() {
-        assert_eq!(parse(b"# x\n").unwrap_err().to_string(), "there are only comments: \"# x\"");
+        assert_eq!(parse("# x\n").unwrap_err().to_string(), "there are only comments: \"# x\"");
     }
 }

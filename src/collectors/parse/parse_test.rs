@@ -168,6 +168,14 @@ fn a_byte_order_mark_is_no_part_of_the_output() {
 }
 
 #[test]
+fn a_name_in_another_encoding_keeps_its_value() {
+    for (form, stdout) in [(Parse::Pairs, &b"caf\xe9=1"[..]), (Parse::Json, b"{\"caf\xe9\": 1}")] {
+        let parsed = parse(&form, &Printed { stdout, exit_code: Some(0) }).unwrap();
+        assert_eq!(parsed.readings[0].instance.as_deref(), Some("caf\u{fffd}"), "{form}");
+    }
+}
+
+#[test]
 fn a_text_that_only_looks_like_a_number_is_one_in_no_form() {
     for text in
         ["1d", "10f", "0x1F", "0x1p3", "1,000", "1_000", "1.2.3", "12:30", "2026-01-02", "5%", "1e999"]

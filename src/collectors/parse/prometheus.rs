@@ -13,32 +13,28 @@ use std::fmt::Write;
 use rscaler_scrape::{Expected, LabelPairs, float, split_series};
 
 use super::readings::Readings;
-use super::text::{excerpt, finite, lines};
+use super::text::{excerpt, finite};
 use super::{ParseError, Parsed};
 
-pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
+pub(super) fn parse(stdout: &str) -> Result<Parsed, ParseError> {
     let mut readings = Readings::default();
-    for (number, line) in lines(stdout) {
+    for (number, line) in (1..).zip(stdout.lines()) {
         let line = line.trim_ascii();
-        if line.is_empty() || line.starts_with(b"#") {
+        if line.is_empty() || line.starts_with('#') {
             continue;
         }
         if readings.is_full() {
             readings.drop_one();
             continue;
         }
-        let Ok(text) = std::str::from_utf8(line) else {
-            readings.bad_line(number, line, "not UTF-8");
-            continue;
-        };
-        match sample(text) {
+        match sample(line) {
             Ok((instance, value)) => readings.push(Some(&instance), value),
-            Err(reason) => readings.bad_line(number, line, reason),
+            Err(reason) => readings.bad_line(number, line.as_bytes(), reason),
         }
     }
     readings.finish(|| ParseError::NoValue {
         what: "there are only comments",
-        output: excerpt(stdout.trim_ascii()),
+        output: excerpt(stdout.trim_ascii().as_bytes()),
     })
 }
 
@@ -162,7 +158,7 @@ mod tests {
 
     #[test]
     fn a_page_is_read_and_its_comments_skipped() {
-        let page = b"# HELP http_requests_total The total.\n# TYPE http_requests_total counter\n\
+        let page = "# HELP http_requests_total The total.\n# TYPE http_requests_total counter\n\
             http_requests_total{method=\"post\",code=\"200\"} 1027 1395066363000\n\
             http_requests_total{method=\"post\",code=\"400\"}    3 1395066363000\n\n\
             # a comment\nmetric_without_timestamp_and_labels 12.47\r\nbroken line here\n# EOF\n";
@@ -182,14 +178,14 @@ mod tests {
 
     #[test]
     fn labels_in_another_order_are_the_same_series() {
-        let parsed = parse(b"a{x=\"1\",y=\"2\"} 1\na{y=\"2\",x=\"1\"} 2\n").unwrap();
+        let parsed = parse("a{x=\"1\",y=\"2\"} 1\na{y=\"2\",x=\"1\"} 2\n").unwrap();
         assert_eq!(parsed.readings.len(), 1);
         assert_eq!(parsed.warnings.shown.len(), 1);
     }
 
     #[test]
     fn something_else_entirely_is_an_error() {
-        let error = parse(b"<html><body>502</body></html>\n").unwrap_err();
+        let error = parse("<html><body>502</body></html>\n").unwrap_err();
         assert_eq!(error.to_string(), "line 1: expected a metric's name: \"<html><body>502</body></html>\"");
     }
 }

@@ -38,17 +38,16 @@ pub(super) fn compile(pattern: &str) -> Result<Regex, PatternError> {
     Ok(regex)
 }
 
-pub(super) fn parse(regex: &Regex, stdout: &[u8]) -> Result<Parsed, ParseError> {
-    let text = String::from_utf8_lossy(stdout);
+pub(super) fn parse(regex: &Regex, text: &str) -> Result<Parsed, ParseError> {
     let mut readings = Readings::default();
     let mut matched = false;
-    for (i, captures) in regex.captures_iter(&text).enumerate() {
+    for (i, captures) in regex.captures_iter(text).enumerate() {
         matched = true;
         if i >= MATCHES_MAX {
             readings.warn(|| format!("matches after the first {MATCHES_MAX} were not looked at"));
             break;
         }
-        read(regex, &text, &captures, &mut readings);
+        read(regex, text, &captures, &mut readings);
     }
     readings.finish(|| ParseError::NoValue {
         what: if matched {
@@ -56,7 +55,7 @@ pub(super) fn parse(regex: &Regex, stdout: &[u8]) -> Result<Parsed, ParseError> 
         } else {
             "the regular expression matches nothing"
         },
-        output: excerpt(stdout.trim_ascii()),
+        output: excerpt(text.trim_ascii().as_bytes()),
     })
 }
 
@@ -124,7 +123,7 @@ mod tests {
     use super::*;
 
     fn run(pattern: &str, stdout: &str) -> Parsed {
-        parse(&compile(pattern).unwrap(), stdout.as_bytes()).unwrap()
+        parse(&compile(pattern).unwrap(), stdout).unwrap()
     }
 
     fn named(parsed: &Parsed) -> Vec<(&str, f64)> {
@@ -196,16 +195,14 @@ mod tests {
     #[test]
     fn no_match_and_no_number_are_told_apart() {
         let regex = compile(r"v=(?<value>\w+)").unwrap();
-        let error = |stdout: &[u8]| parse(&regex, stdout).unwrap_err().to_string();
-        assert_eq!(error(b"other\n"), "the regular expression matches nothing: \"other\"");
-        assert_eq!(error(b"v=x"), "no named capture holds a number: \"v=x\"");
+        let error = |stdout: &str| parse(&regex, stdout).unwrap_err().to_string();
+        assert_eq!(error("other\n"), "the regular expression matches nothing: \"other\"");
+        assert_eq!(error("v=x"), "no named capture holds a number: \"v=x\"");
     }
 
     #[test]
     fn output_that_is_not_utf8_is_matched_all_the_same() {
         assert_eq!(named(&run(r"v=(?<value>\d+)", "\u{fffd}v=3")), [("-", 3.0)]);
-        let parsed = parse(&compile(r"v=(?<value>\d+)").unwrap(), b"\xff\xfev=3").unwrap();
-        assert_eq!(named(&parsed), [("-", 3.0)]);
     }
 
     #[test]
@@ -219,7 +216,7 @@ mod tests {
     #[test]
     fn matches_are_bounded_even_when_they_hold_nothing() {
         let regex = compile("(?<a>x?)").unwrap();
-        let error = parse(&regex, &b"y".repeat(1 << 20)).unwrap_err();
+        let error = parse(&regex, &"y".repeat(1 << 20)).unwrap_err();
         assert!(error.to_string().starts_with("no named capture holds a number: "), "{error}");
     }
 

@@ -49,12 +49,6 @@ pub(super) fn excerpt(bytes: &[u8]) -> String {
     out
 }
 
-/// The lines of `stdout` with their numbers, starting at 1, without line ends (`\n` or `\r\n`).
-pub(super) fn lines(stdout: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
-    let lines = stdout.split(|b| *b == b'\n').map(|line| line.strip_suffix(b"\r").unwrap_or(line));
-    lines.enumerate().map(|(i, line)| (i + 1, line))
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]

@@ -76,10 +76,9 @@ impl Requirements {
         {
             return Err(RequirementsError::FileTooLarge { file: shown.into() });
         }
-        let bytes = std::fs::read(real)
+        let text = rscaler_util::text::read_file(real)
             .map_err(|error| RequirementsError::Unreadable { file: shown.into(), error })?;
-        let text = decode(&bytes);
-        for line in text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace("\\\n", "").lines() {
+        for line in text.replace("\r\n", "\n").replace("\\\n", "").lines() {
             let words: Vec<&str> =
                 line.split_whitespace().take_while(|word| !word.starts_with('#')).collect();
             let line = words.join(" ");
@@ -144,16 +143,6 @@ fn is_path(word: &str) -> bool {
                 || [".whl", ".gz", ".zip"].iter().any(|extension| word.ends_with(extension)))
 }
 
-/// Decodes the text of a file. It accepts UTF-16 as pip does, because `pip freeze >requirements.txt` writes that in PowerShell.
-fn decode(bytes: &[u8]) -> String {
-    let unit: fn([u8; 2]) -> u16 = match bytes {
-        [0xff, 0xfe, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] => u16::from_be_bytes,
-        _ => return String::from_utf8_lossy(bytes).into_owned(),
-    };
-    String::from_utf16_lossy(&bytes.as_chunks::<2>().0.iter().copied().map(unit).collect::<Vec<_>>())
-}
-
 /// The value of an option that is alone on its line.
 fn option<'a>(line: &'a str, short: &str, long: &str) -> Option<&'a str> {
     let long = line.strip_prefix(long).and_then(|rest| rest.strip_prefix([' ', '=']));
@@ -192,6 +181,9 @@ mod tests {
         let all = read("-r needs/base.txt").unwrap();
         assert_eq!(all.packages, ["--find-links '${HOME}/project/needs/wheels'", "six"]);
         assert!(all.has_paths);
+        std::fs::write(root.join("needs/base.txt"), b"six\n# a\xf1o").unwrap();
+        let error = read("-r needs/base.txt").unwrap_err().to_string();
+        assert!(error.contains("base.txt can't be read: line 2 is in another encoding"), "{error}");
         assert!(read("-r ../other.txt").unwrap_err().to_string().contains("has no ../other.txt"));
         assert!(read("-r requirements.txt").unwrap_err().to_string().contains("includes itself"));
     }

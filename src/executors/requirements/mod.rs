@@ -106,7 +106,7 @@ fn other_list(directory: &Path) -> Option<&'static str> {
 }
 
 fn file_contains(path: &Path, mark: &str) -> bool {
-    std::fs::read_to_string(path).is_ok_and(|text| text.contains(mark))
+    std::fs::read(path).is_ok_and(|bytes| rscaler_util::text::decode_lossy(&bytes).contains(mark))
 }
 
 /// Returns the paths of pip's settings on this machine, and of the certificates and package directories that those settings name.

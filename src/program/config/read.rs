@@ -7,7 +7,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rscaler_documents::{decode, parse_flag};
+use rscaler_documents::parse_flag;
 use rscaler_model::{Capabilities, InvalidName};
 use rscaler_replication::engine::consensus::Timers;
 use rscaler_replication::engine::identity::is_taken;
@@ -475,7 +475,7 @@ fn read_file(path: &Path) -> std::io::Result<String> {
             "it has {bytes} bytes, at most {FILE_BYTES_MAX} are read"
         )));
     }
-    Ok(decode(&std::fs::read(path)?).map_err(std::io::Error::other)?.into_owned())
+    rscaler_util::text::read_file(path)
 }
 
 /// The known setting whose name is most similar to `name`, if there is a similar one.

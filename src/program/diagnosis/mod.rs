@@ -118,7 +118,7 @@ fn usable_certificate(files: &TlsFiles) -> anyhow::Result<Certificate> {
 }
 
 fn read_pem(path: &Path) -> anyhow::Result<String> {
-    std::fs::read_to_string(path).map_err(|error| anyhow::anyhow!("{}: {error}", path.display()))
+    rscaler_util::text::read_file(path).map_err(|error| anyhow::anyhow!("{}: {error}", path.display()))
 }
 
 /// Checks how long a certificate is still valid. `what` names the certificate in the finding.

@@ -77,5 +77,5 @@ fn assert_distinct_and_named<'a>(all: impl Iterator<Item = &'a Labels>) {
 
 /// Decodes and parses a YAML file, which may be in any encoding.
 pub(super) fn yaml(data: &[u8]) {
-    let _ = rscaler_documents::decode(data).map(|text| rscaler_documents::parse(&text));
+    let _ = rscaler_util::text::decode(data).map(|text| rscaler_documents::parse(&text));
 }

@@ -220,10 +220,11 @@ pub(crate) fn is_token(text: &str) -> bool {
 /// The output is not a list of machines. Empty output is an error, too, because a pipeline such as `tool | jq` prints nothing if the
 /// tool fails.
 pub(super) fn read(printed: &[u8]) -> Result<Vec<Listed>, ListingError> {
+    let printed = rscaler_util::text::decode_lossy(printed);
     if printed.trim_ascii().is_empty() {
         return Err(ListingError::NoOutput);
     }
-    let entries = entries(&String::from_utf8_lossy(printed)).map_err(ListingError::Syntax)?;
+    let entries = entries(&printed).map_err(ListingError::Syntax)?;
     let mut ids = BTreeSet::new();
     let mut machines = Vec::new();
     for (entry, number) in entries.into_iter().zip(1_usize..) {
@@ -238,7 +239,6 @@ pub(super) fn read(printed: &[u8]) -> Result<Vec<Listed>, ListingError> {
 
 /// The items of a list, or the objects that follow each other, in JSON or YAML. A tool may print a notice first.
 fn entries(printed: &str) -> Result<Vec<Value>, SyntaxError> {
-    let printed = printed.trim_start_matches('\u{feff}');
     let values = match skip_notice(printed, begins_json) {
         Some(json) => json_values(&json).or_else(|json_error| yaml_values(&json).map_err(|_| json_error)),
         None => yaml_values(printed).or_else(|error| {

@@ -97,7 +97,7 @@ async fn what_a_login_has_printed_is_reported_if_it_keeps_waiting() {
 #[ignore = "needs sshd"]
 async fn a_script_from_an_editor_of_windows_runs_as_it_was_meant() {
     let node = Node::with(Setup::default()).await;
-    for script in ["a=app\r\necho \"$a.\"\r\n", "\u{feff}#!/bin/bash\r\na=(app)\r\necho \"${a[0]}.\"\r\n"] {
+    for script in ["a=app\r\necho \"$a.\"\r\n", "#!/bin/bash\r\na=(app)\r\necho \"${a[0]}.\"\r\n"] {
         let (finished, stdout, _) = node.run(Request::new(script)).await;
         assert_eq!((finished.outcome, stdout.as_str()), (CommandEnd::Exited(0), "app.\n"));
     }

@@ -35,8 +35,7 @@ pub(crate) enum CertificateError {
 
 /// Reads the user certificate of `key`.
 pub(crate) fn read_user(text: &str, key: &PrivateKey) -> Result<Certificate, CertificateError> {
-    let certificate = Certificate::from_openssh(text.trim_start_matches('\u{feff}').trim())
-        .map_err(|_| CertificateError::Unreadable)?;
+    let certificate = Certificate::from_openssh(text.trim()).map_err(|_| CertificateError::Unreadable)?;
     if !certificate.cert_type().is_user() {
         return Err(CertificateError::ForHost);
     }

@@ -57,7 +57,7 @@ impl From<DecryptError> for KeyError {
 
 /// Reads and decrypts a key, which can take seconds. The passphrase is ignored if the key has none.
 pub(crate) fn decode(text: &str, passphrase: Option<&str>) -> Result<PrivateKey, KeyError> {
-    let text = text.trim_start_matches('\u{feff}').trim();
+    let text = text.trim();
     if text.starts_with("PuTTY-User-Key-File-") {
         return putty(text, passphrase);
     }

@@ -87,8 +87,7 @@ fn keys_are_read_as_editors_save_them_and_a_needless_passphrase_is_ignored() {
         ("rsa", "puttygen rsa -o out"),
     ] {
         let text = keys.convert(from, script);
-        let mut saved =
-            vec![format!("\u{feff}{}\r\n", text.replace('\n', "\r\n")), text.trim_end().to_owned()];
+        let mut saved = vec![format!("{}\r\n", text.replace('\n', "\r\n")), text.trim_end().to_owned()];
         if !script.starts_with("puttygen") {
             saved.push(text.replace('\n', " \n  "));
         }

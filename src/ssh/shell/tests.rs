@@ -124,7 +124,7 @@ async fn scripts_give_their_output_and_exit_code() {
             127,
         ),
         ("with line endings of Windows", "#!/bin/bash\r\necho 1\r\n", b"1\n", b"", 0),
-        ("as Notepad saves it", "\u{feff}a=1\r\necho $a\r\n", b"1\n", b"", 0),
+        ("as Notepad saves it", "a=1\r\necho $a\r\n", b"1\n", b"", 0),
     ];
     for node in nodes().await {
         for (name, script, stdout, stderr, code) in &table {

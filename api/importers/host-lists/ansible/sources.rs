@@ -62,7 +62,7 @@ impl Sources {
     }
 
     fn read_file(&mut self, path: &Path, inventory: &mut Inventory, notes: &mut Notes) -> Result<(), Error> {
-        let file = self.reader.read(path, notes)?;
+        let file = self.reader.read(path)?;
         if file.text.starts_with("#!") {
             notes.leave_out(&file.name, yaml::DYNAMIC);
             return Ok(());
@@ -125,7 +125,7 @@ impl Sources {
                 }
             }
         } else if path.is_file() {
-            let file = self.reader.read(path, notes)?;
+            let file = self.reader.read(path)?;
             if file.text.starts_with(VAULT) {
                 notes.leave_out(&file.name, "it is encrypted, so its variables are unknown");
                 found.vaults.push(file.name);

@@ -30,7 +30,7 @@ pub fn read(
     notes: &mut Notes,
 ) -> Result<Vec<Host>, Error> {
     let mut reader = Reader::default();
-    let file = reader.read(path, notes)?;
+    let file = reader.read(path)?;
     hosts_of(&file, reader, user, local_user, notes)
 }
 

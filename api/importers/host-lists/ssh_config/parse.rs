@@ -153,7 +153,7 @@ impl Parser<'_> {
                 "include" => {
                     for pattern in &words {
                         for included in self.included(pattern, &place) {
-                            let included = self.reader.read(&included, self.notes)?;
+                            let included = self.reader.read(&included)?;
                             self.file(&included, Some(block), depth + 1)?;
                         }
                     }

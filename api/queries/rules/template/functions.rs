@@ -282,16 +282,10 @@ fn strip_domain(text: &str) -> String {
     }
 }
 
+/// Escapes as Go's `url.QueryEscape` does. The rules for forms differ from it in `*` and `~`.
 fn query_escaped(text: &str) -> String {
-    text.bytes().map(query_escaped_byte).collect()
-}
-
-fn query_escaped_byte(byte: u8) -> String {
-    match byte {
-        b' ' => "+".to_string(),
-        _ if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) => char::from(byte).to_string(),
-        _ => format!("%{byte:02X}"),
-    }
+    let escaped: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
+    escaped.replace('*', "%2A").replace("%7E", "~")
 }
 
 fn html(text: &str) -> String {

@@ -20,7 +20,7 @@ pub(crate) fn tool_of(path: &Path, content: &mut dyn Read) -> io::Result<Option<
     }
     let mut start = Vec::new();
     content.take(START_BYTES).read_to_end(&mut start)?;
-    let start = String::from_utf8_lossy(&start);
+    let start = rscaler_util::text::decode_lossy(&start);
     if ending == "pp" {
         let only_defines = start.lines().any(|line| {
             line.starts_with("define ")

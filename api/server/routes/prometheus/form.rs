@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use warp::http::Method;
 
-use crate::request::{Request, unescape};
+use crate::request::{Request, text_of};
 use rscaler_types::{Problem, Time};
 
 const BODY_BYTES_MAX: usize = 1 << 20;
@@ -31,18 +31,14 @@ impl Form {
         {
             return Err(Problem::media_type("send the parameters as `application/x-www-form-urlencoded`"));
         }
-        let body = str::from_utf8(&body).map_err(|_| Problem::malformed("the body is not UTF-8"))?;
-        Form::parse([body, &request.query])
+        Form::parse([&text_of(&body)?, &request.query])
     }
 
     fn parse(texts: [&str; 2]) -> Result<Form, Problem> {
-        let mut form = Vec::new();
-        for pair in texts.iter().flat_map(|text| text.split('&')).filter(|pair| !pair.is_empty()) {
-            if form.len() == PARAMETERS_MAX {
-                return Err(Problem::malformed(format!("at most {PARAMETERS_MAX} parameters")));
-            }
-            let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
-            form.push((unescape(key)?, unescape(value)?));
+        let pairs = texts.into_iter().flat_map(|text| form_urlencoded::parse(text.as_bytes()).into_owned());
+        let form: Vec<_> = pairs.take(PARAMETERS_MAX + 1).collect();
+        if form.len() > PARAMETERS_MAX {
+            return Err(Problem::malformed(format!("at most {PARAMETERS_MAX} parameters")));
         }
         Ok(Form(form))
     }

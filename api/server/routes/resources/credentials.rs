@@ -74,7 +74,8 @@ impl<'a> Sealer<'a> {
 
 /// Why a text cannot be valid for its field. The message never quotes the text, except if it is the path of a file.
 fn why_invalid(kind: Kind, field: &str, text: &str) -> Option<String> {
-    let text = text.trim_start_matches('\u{feff}').trim();
+    let text = rscaler_util::text::decode_lossy(text.as_bytes());
+    let text = text.trim();
     if kind != Kind::SshProfile
         || field != "key"
         || text.lines().map(str::trim).any(begins_private_key)

@@ -68,7 +68,7 @@ fn parse(media: Option<&str>, body: &Bytes) -> Result<Vec<Value>, Problem> {
             )));
         }
     };
-    let text = rscaler_documents::decode(body)?;
+    let text = crate::request::text_of(body)?;
     let documents =
         if yaml { rscaler_documents::parse(&text)? } else { rscaler_documents::parse_json(&text)? };
     if documents.is_empty() {

@@ -57,7 +57,7 @@ async fn convert(mut request: Request) -> Answer {
     let converted = blocking::spawn(move || {
         let _permit = permit;
         // Published files may have a field twice. As in Grafana, the last one counts.
-        let source = serde_json::from_slice(&body).map(GrafanaDashboard);
+        let source = serde_json::from_str(&crate::request::text_of(&body)?).map(GrafanaDashboard);
         let source = source.map_err(|error| Problem::malformed(format!("this is not JSON: {error}")))?;
         let converted = rscaler_grafana::convert(&source.0, &jobs, Some(&stored));
         reply::ok(&converted.map_err(|why| Problem::field("", why.to_string()))?)

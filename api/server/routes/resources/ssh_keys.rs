@@ -56,7 +56,9 @@ pub(super) fn errors(ctx: &Context, changes: &[Change]) -> Vec<(usize, FieldErro
             };
             let Some((position, pointer)) = place else { continue };
             let Ok(key) = keyring.open(&path, sealed) else { continue };
-            if let Some(why) = why_unusable(&String::from_utf8_lossy(&key), profile.passphrase.is_some()) {
+            if let Some(why) =
+                why_unusable(&rscaler_util::text::decode_lossy(&key), profile.passphrase.is_some())
+            {
                 found.push((position, FieldError::new(pointer, format!("ssh-profile `{name}`: {why}"))));
             }
         }
@@ -80,7 +82,7 @@ fn spec_of(change: &Change) -> Option<&Spec> {
 
 /// Why a key cannot be used to log in, and what to do about it. The message never quotes the key.
 fn why_unusable(key: &str, has_passphrase: bool) -> Option<&'static str> {
-    let key = key.trim_start_matches('\u{feff}').trim_start();
+    let key = key.trim_start();
     if PUBLIC.iter().any(|begin| key.starts_with(begin)) {
         return Some("its key is a public key: give the private key, which is the file without `.pub`");
     }

@@ -430,14 +430,10 @@ fn agg_of(agg: Agg) -> rscaler_series::Agg {
     }
 }
 
-/// For `crate::fuzz`: reads a query string in all the ways in which handlers read parameters, and decodes it as a path
-/// parameter.
+/// For `crate::fuzz`: reads a query string in all the ways in which handlers read parameters.
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn fuzz_queries(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else { return };
-    if let Ok(whole) = crate::request::unescape(text) {
-        assert!(whole.len() <= text.len());
-    }
     let ways: [fn(&mut Query) -> bool; 14] = [
         |query| query.limit().is_ok(),
         |query| query.flag("follow").is_ok(),

@@ -368,7 +368,7 @@ async fn unreadable_input_is_reported() {
         ("/api/v1/clusters?cursor=A", 400, "malformed", "`next` of the previous page"),
         ("/api/v1/clusters?selector==", 400, "malformed", "key=value"),
         ("/api/v1/clusters?consistency=strong", 400, "malformed", "linearizable"),
-        ("/api/v1/clusters/web%zz", 400, "malformed", "invalid percent-encoding"),
+        ("/api/v1/clusters/web%zz", 404, "not_found", "no cluster `web%zz`"),
         ("/api/v1/clusters/Web", 404, "not_found", "no cluster `Web`"),
         ("/api/v1/runs/seven", 404, "not_found", "no run `seven`"),
         ("/api/v1/runs?state=odd", 400, "malformed", "`state`"),

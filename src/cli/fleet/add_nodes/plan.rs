@@ -298,10 +298,8 @@ fn fits(profile: &Value, user: &str) -> bool {
 }
 
 fn read_key(file: &Path) -> Result<String, Failure> {
-    let mut key = String::new();
-    let read = File::open(file).and_then(|file| file.take(KEY_BYTES_MAX).read_to_string(&mut key));
-    read.map_err(|why| Failure::Failed(format!("cannot read the key {}: {why}", file.display())))?;
-    Ok(key)
+    let read = File::open(file).and_then(|file| rscaler_util::text::read(file.take(KEY_BYTES_MAX)));
+    read.map_err(|why| Failure::Failed(format!("cannot read the key {}: {why}", file.display())))
 }
 
 /// Returns those of the profiles that check host keys strictly and hold this private key. The API never shows keys, so a dry run is used to

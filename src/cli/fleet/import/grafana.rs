@@ -141,7 +141,7 @@ fn read(file: &Path) -> anyhow::Result<Value> {
     let mut bytes = Vec::new();
     source.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
     ensure!(bytes.len() <= BYTES_MAX, "it has more than 8 MiB");
-    let json = serde_json::from_str(&rscaler_documents::decode(&bytes)?);
+    let json = serde_json::from_str(&rscaler_util::text::decode(&bytes)?);
     json.map_err(|why| anyhow::anyhow!("this is not JSON: {why}"))
 }
 

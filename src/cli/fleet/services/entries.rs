@@ -219,17 +219,17 @@ async fn warn_of_short_counter(client: &Client, counter: &Name, timeout: Span) {
 }
 
 fn read_authority(path: &Path) -> Result<Text, Failure> {
-    let mut text = String::new();
-    let read =
-        std::fs::File::open(path).and_then(|file| file.take(CA_BYTES_MAX + 1).read_to_string(&mut text));
-    let bytes = read.map_err(|error| Failure::Usage(format!("can't read {}: {error}", path.display())))?;
-    if bytes as u64 > CA_BYTES_MAX {
+    let cannot_read = |error| Failure::Usage(format!("can't read {}: {error}", path.display()));
+    let mut bytes = Vec::new();
+    let file = std::fs::File::open(path).map_err(cannot_read)?;
+    file.take(CA_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(cannot_read)?;
+    if bytes.len() as u64 > CA_BYTES_MAX {
         return Err(Failure::Usage(format!(
             "{} has more than 16 KiB. Store it as a file in rscaler, and write `ca: {{file: NAME}}` in the cluster's `services`",
             path.display()
         )));
     }
-    Ok(Text::Inline(text))
+    Ok(Text::Inline(rscaler_util::text::read(&bytes[..]).map_err(cannot_read)?))
 }
 
 pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {

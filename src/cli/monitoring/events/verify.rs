@@ -1,7 +1,7 @@
 //! Checks the chain of hashes of the audit trail.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader};
+use std::io::BufRead;
 use std::path::Path;
 
 use rscaler_client::Client;
@@ -24,14 +24,12 @@ pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done
     }
     let mut chain = Chain { is_of_file: file.is_some(), ..Chain::default() };
     match file {
-        None => chain.read(&kept[..])?,
+        None => chain.read(&rscaler_util::text::decode_lossy(&kept)),
         Some(file) => {
             let events = kept.lines().filter_map(|line| serde_json::from_str::<Event>(&line.ok()?).ok());
             chain.known = events.filter_map(|event| Some((event.audit.as_ref()?.number, event))).collect();
             let cannot_read = |error| Failure::Failed(format!("cannot read {}: {error}", file.display()));
-            chain
-                .read(BufReader::new(std::fs::File::open(file).map_err(cannot_read)?))
-                .map_err(cannot_read)?;
+            chain.read(&rscaler_util::text::read_file(file).map_err(cannot_read)?);
         }
     }
     if let (Some(last), Some((newest, _))) = (&chain.last, chain.known.last_key_value())
@@ -83,14 +81,13 @@ struct Chain {
 }
 
 impl Chain {
-    fn read(&mut self, lines: impl BufRead) -> std::io::Result<()> {
-        for (line, number) in lines.lines().zip(1..) {
-            match serde_json::from_str::<Event>(&line?) {
+    fn read(&mut self, text: &str) {
+        for (line, number) in text.lines().zip(1..) {
+            match serde_json::from_str::<Event>(line) {
                 Ok(event) if event.audit.is_some() => self.add(&event),
                 _ => self.findings.push(format!("line {number} is not an event of the audit trail")),
             }
         }
-        Ok(())
     }
 
     fn add(&mut self, event: &Event) {

@@ -184,7 +184,7 @@ impl Installation {
             Err(why) => return Err(Failure::Failed(format!("{why:#}\n  {by_hand}"))),
         }
         let mut installation = Installation { root: root.to_path_buf(), text: String::new() };
-        installation.text = match fs::read_to_string(installation.path(SETTINGS_FILE)) {
+        installation.text = match rscaler_util::text::read_file(installation.path(SETTINGS_FILE)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
             read => read.with_context(|| format!("cannot read {SETTINGS_FILE}"))?,
         };

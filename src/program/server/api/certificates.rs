@@ -35,7 +35,7 @@ pub(super) fn read(cert: &Path, key: &Path) -> anyhow::Result<Certificate> {
 }
 
 fn read_pem(path: &Path) -> anyhow::Result<String> {
-    std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
+    rscaler_util::text::read_file(path).with_context(|| format!("cannot read {}", path.display()))
 }
 
 /// Returns the certificate to serve while the peer starts. It writes nothing, because the directory is not locked yet.

@@ -60,14 +60,12 @@ fn a_table_is_the_same_however_a_spreadsheet_saves_it() {
     let utf16 =
         |text: String, bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
     let rows = CSV.split_once('\n').unwrap().1;
-    let forms: [(&str, Vec<u8>); 14] = [
+    let forms: [(&str, Vec<u8>); 12] = [
         ("byte order mark", format!("\u{feff}{CSV}").into()),
         (
             "UTF-16 with tabs",
             utf16(format!("\u{feff}{}", with("\t").replace('\n', "\r\n")), u16::to_le_bytes),
         ),
-        ("UTF-16 without a mark", utf16(CSV.to_string(), u16::to_be_bytes)),
-        ("Windows-1252", CSV.chars().map(|c| if c == '€' { 0x80 } else { c as u8 }).collect()),
         ("semicolons", with(";").into()),
         ("sep=", format!("sep=^\r\n{}", with("^")).into()),
         ("CR", CSV.replace('\n', "\r").into()),
@@ -87,6 +85,14 @@ fn a_table_is_the_same_however_a_spreadsheet_saves_it() {
             home.write("hosts.csv", content).import("hosts hosts.csv").documents,
             clean.documents,
             "{form}"
+        );
+    }
+    let windows_1252 = CSV.chars().map(|c| if c == '€' { 0x80 } else { c as u8 }).collect();
+    for content in [windows_1252, utf16(CSV.to_string(), u16::to_be_bytes)] {
+        let printed = home.write("hosts.csv", content).refusal("hosts hosts.csv");
+        assert!(
+            printed.contains("hosts.csv: line ") && printed.contains("save the file as UTF-8"),
+            "{printed}"
         );
     }
     home.write("hosts.csv", rows);

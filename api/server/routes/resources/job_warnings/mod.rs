@@ -149,7 +149,7 @@ impl<'a> Future<'a> {
             && file.content.len() <= ACTION_BYTES_MAX
             && let ActionKind::Command(command) = &mut action.to_mut().kind
         {
-            command.script = Value::Inline(String::from_utf8_lossy(&file.content).into_owned());
+            command.script = Value::Inline(rscaler_util::text::decode_lossy(&file.content).into_owned());
         }
         action
     }

@@ -50,7 +50,7 @@ impl Script {
     /// Returns the text of the script. It is empty if the script is a secret.
     pub(super) fn text(&self) -> Cow<'_, str> {
         match (&self.file, &self.action.kind) {
-            (Some((_, content)), _) => String::from_utf8_lossy(content),
+            (Some((_, content)), _) => rscaler_util::text::decode_lossy(content),
             (None, ActionKind::Command(CommandAction { script: Value::Inline(text), .. })) => text.into(),
             (None, _) => Cow::default(),
         }

@@ -10,7 +10,6 @@ use serde_json::Value;
 use warp::http::HeaderMap;
 
 use super::sender::header;
-use crate::query::unescape;
 use crate::request::json_of;
 
 /// The headers in which senders identify a delivery, with the same value in each repetition. The first is signed.
@@ -63,8 +62,9 @@ type Selection = Result<Result<RequestedRun, Ignored>, Problem>;
 impl Payload {
     pub(super) fn read(headers: &HeaderMap, bytes: &[u8]) -> Result<Payload, Problem> {
         // By default, GitHub sends a form with the JSON in one field.
-        let body = match bytes.strip_prefix(b"payload=") {
-            Some(field) => parse(unescape(&String::from_utf8_lossy(field))?.as_bytes())?,
+        let field = bytes.starts_with(b"payload=").then(|| form_urlencoded::parse(bytes).next()).flatten();
+        let body = match field {
+            Some((_, json)) => parse(json.as_bytes())?,
             None if bytes.is_empty() => Value::Null,
             None => parse(bytes)?,
         };

@@ -268,7 +268,7 @@ impl Fixture {
     /// # Errors
     /// What is wrong, with the line or the record.
     pub(super) fn read(text: &str) -> Result<Fixture, FixtureError> {
-        let text = text.trim_start_matches('\u{feff}').trim_start();
+        let text = text.trim_start();
         let records: Vec<Record> = if text.starts_with('<') {
             return Err(FixtureError::Xml);
         } else if text.starts_with('[') {

@@ -43,8 +43,8 @@ pub struct PyscalerArgs {
 pub(super) fn run(format: Format, args: &PyscalerArgs) -> Done {
     let shown = args.dump.display();
     let text = match args.dump.to_str() {
-        Some("-") => std::io::read_to_string(std::io::stdin()),
-        _ => std::fs::read_to_string(&args.dump),
+        Some("-") => rscaler_util::text::read(std::io::stdin()),
+        _ => rscaler_util::text::read_file(&args.dump),
     };
     let text = text.map_err(|error| Failure::Failed(format!("cannot read {shown}: {error}")))?;
     let fixture = Fixture::read(&text).map_err(|error| Failure::Failed(format!("{shown}: {error}")))?;
