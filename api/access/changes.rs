@@ -107,7 +107,7 @@ impl Caller {
         }
         *expect = match (*expect, before) {
             (Expect::Absent, _) | (Expect::Any, None) => Expect::Absent,
-            (_, None) => return Err(Problem::not_found(kind, name)),
+            (_, None) => return Err(Problem::not_found(kind.noun(), name)),
             (Expect::Version(version), _) => Expect::Version(version),
             (_, Some(before)) => Expect::Version(before.meta.version),
         };
@@ -117,7 +117,7 @@ impl Caller {
     fn may_own(&self, state: &State, name: &Name, object: &Object) -> Result<(), Problem> {
         let kind = object.spec.kind();
         let mut places = places::of_object(state, name, object);
-        let mut what = format!(" for {kind} `{name}`");
+        let mut what = format!(" for {} `{name}`", kind.noun());
         match &object.spec {
             Spec::Trigger(trigger) => {
                 places.extend(places::of_trigger_steps(state, trigger));

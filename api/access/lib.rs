@@ -37,7 +37,7 @@ pub const ADMINISTER: Right = Right::Role(Role::Admin);
 
 fn not_found(about: &ResourceRef) -> Problem {
     match about {
-        ResourceRef::Object(kind, name) => Problem::not_found(kind, name),
+        ResourceRef::Object(kind, name) => Problem::not_found(kind.noun(), name),
         ResourceRef::Run(id) => Problem::not_found("run", id),
         ResourceRef::Task(id) => Problem::not_found("task", id),
     }
@@ -162,7 +162,8 @@ impl Permit {
             On::Task => parameter.parse().ok().map(ResourceRef::Task),
         };
         let Some(about) = about else {
-            return Err(Problem::not_found(on.as_str(), parameter.chars().take(80).collect::<String>()));
+            let what = if let On::Object(kind) = on { kind.noun() } else { on.as_str() };
+            return Err(Problem::not_found(what, parameter.chars().take(80).collect::<String>()));
         };
         caller.need_for(state, *right, &about)
     }

@@ -18,7 +18,7 @@ pub enum ResourceRef {
 impl fmt::Display for ResourceRef {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            ResourceRef::Object(kind, name) => write!(f, "{kind} `{name}`"),
+            ResourceRef::Object(kind, name) => write!(f, "{} `{name}`", kind.noun()),
             ResourceRef::Run(id) => write!(f, "all hosts of run {id}"),
             ResourceRef::Task(id) => write!(f, "task {id}"),
         }

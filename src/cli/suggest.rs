@@ -47,7 +47,7 @@ impl<'a> NameFilters<'a> {
         }
         for (kinds, name) in &names {
             if self.is_unknown(kinds, name).await {
-                let nouns: Vec<&str> = kinds.iter().map(|kind| kind::singular(*kind)).collect();
+                let nouns: Vec<&str> = kinds.iter().map(|kind| kind.noun()).collect();
                 let similar = similar_names(self.client, kinds, name).await.map(|hint| format!("; {hint}"));
                 let name = printable(name);
                 eprintln!(

@@ -263,7 +263,7 @@ impl Fleet {
         };
         let permits = self.options.readings_per_node;
         let node = self.nodes.entry(name.clone()).or_insert_with(|| {
-            debug!(node = %name, epoch = plan.epoch, "node is collected here");
+            debug!(node = %name, epoch = plan.epoch, "host is collected here");
             Node {
                 epoch: plan.epoch,
                 counters: BTreeMap::new(),
@@ -341,7 +341,7 @@ impl Fleet {
     /// Stops reading a node. Its connection is closed soon, unless tasks use it or it is read here again.
     fn leave(&mut self, name: &Name) {
         if let Some(node) = self.nodes.remove(name) {
-            debug!(node = %name, "node is not collected here any more");
+            debug!(node = %name, "host is not collected here any more");
             node.left.cancel();
             self.reader.pool.release(name.as_str());
             self.reader.pool.refusals().forget(name.as_str());

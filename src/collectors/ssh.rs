@@ -243,7 +243,7 @@ impl<'a> Visit<'a> {
 
     async fn permit(&self, job: &Job) -> Result<SemaphorePermit<'_>, Failure> {
         let Ok(Ok(permit)) = timeout(job.timeout, self.permits.acquire()).await else {
-            let reason = format!("waited {:?} for other readings of this node", job.timeout);
+            let reason = format!("waited {:?} for other readings of this host", job.timeout);
             return Err(Failure::new(FailureKind::TimedOut, reason));
         };
         Ok(permit)

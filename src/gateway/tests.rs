@@ -38,7 +38,7 @@ impl Fixture {
             pool: pool(quick_options()).0,
             endpoint: Arc::new(move |node| match node {
                 "web01" => Ok(Arc::clone(&endpoint)),
-                node => Err(format!("there is no node `{node}`")),
+                node => Err(format!("there is no host `{node}`")),
             }),
             allows_tcp: true,
         };

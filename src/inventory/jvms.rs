@@ -27,10 +27,10 @@ const LOOPBACK: &str = "127.0.0.1";
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum JvmError {
     /// There is no such node.
-    #[error("there is no node `{0}`")]
+    #[error("there is no host `{0}`")]
     NoNode(Name),
     /// The node has no such JVM.
-    #[error("node `{0}` has no JVM `{1}`")]
+    #[error("host `{0}` has no JVM `{1}`")]
     NoJvm(Name, Name),
     /// A value that the profile refers to is missing or can't be read.
     #[error("jvm-profile `{profile}`: {error}")]
@@ -42,7 +42,7 @@ pub enum JvmError {
     #[error(transparent)]
     Node(#[from] TargetError),
     /// The profile's URL is invalid for this node.
-    #[error("jvm-profile `{0}`: its url is invalid for this node")]
+    #[error("jvm-profile `{0}`: its url is invalid for this host")]
     Url(Name),
 }
 

@@ -59,7 +59,7 @@ impl<'a> Reach<'a> {
             let port = address.port.filter(|port| *port != USUAL_PORT);
             let port = port.map(|port| format!(":{port}")).unwrap_or_default();
             return Err(NotFound::Unknown(format!(
-                "there is no node `{host}{port}`, by name or by hostname"
+                "there is no host `{host}{port}`, by name or by hostname"
             )));
         }
         let count = nodes.len();

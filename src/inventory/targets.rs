@@ -25,7 +25,7 @@ const CACHED_MAX: usize = 50_000;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TargetError {
     /// There is no such node.
-    #[error("there is no node `{0}`")]
+    #[error("there is no host `{0}`")]
     NoNode(Name),
     /// The node has no SSH profile.
     #[error("host `{0}` has no ssh-profile, so it can't be reached over SSH")]
@@ -154,7 +154,7 @@ impl Targets {
     /// # Errors
     /// There is no such node, or it can't be reached over SSH.
     pub fn endpoint_of(&self, node: &str) -> Result<Arc<Endpoint>, String> {
-        let name = Name::new(node).map_err(|_| format!("there is no node `{node}`"))?;
+        let name = Name::new(node).map_err(|_| format!("there is no host `{node}`"))?;
         if let Some(why) = self.unsuited(&name) {
             return Err(why);
         }

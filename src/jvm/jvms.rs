@@ -333,7 +333,7 @@ impl Jvms {
 fn no_java() -> Fault {
     Fault::new(
         FaultKind::NoJava,
-        "the peer that collects this node has no Java runtime: install one (Debian: default-jre-headless), or use \
+        "the peer that collects this host has no Java runtime: install one (Debian: default-jre-headless), or use \
          transport jolokia",
     )
 }

@@ -111,7 +111,7 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
         samples.warn(format!("no answer from the file system at {}", named(&hanging)));
     } else if sizes.is_empty() && !mounts.is_empty() {
         return samples
-            .warn("no file system has a size: the node needs a `stat` that knows -f and -c".into());
+            .warn("no file system has a size: the host needs a `stat` that knows -f and -c".into());
     }
     if !closed.is_empty() {
         let remedy = "let the login enter the folders above it, as with `setfacl -m u:USER:x`";

@@ -109,10 +109,10 @@ pub struct Reading {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The host runs another operating system, whose name is given.
-    #[error("the node runs {0}, but a counter of type `linux` needs Linux")]
+    #[error("the host runs {0}, but a counter of type `linux` needs Linux")]
     NotLinux(String),
     /// The script did not run.
-    #[error("the node did not run the script: a counter of type `linux` needs Linux and a POSIX shell")]
+    #[error("the host did not run the script: a counter of type `linux` needs Linux and a POSIX shell")]
     NotRun,
     /// The script could not read anything from `/proc`.
     #[error("nothing could be read from /proc: it must be mounted, and `head` must be on the login's PATH")]

@@ -155,7 +155,7 @@ async fn simulate_deletion(
     let users: Vec<(Kind, Name)> =
         users.filter(|user| !gone.contains(user) && !followed.contains(user)).collect();
     if !users.is_empty() {
-        let message = format!("{} `{name}` is in use by {}", kind::singular(kind), in_words(&users));
+        let message = format!("{} `{name}` is in use by {}", kind.noun(), in_words(&users));
         return Ok(Outcome::InUse(Failure::Failed(message)));
     }
     if !followed.is_empty() {

@@ -113,7 +113,7 @@ impl Linux {
             }
             Ok(Ok(output)) if output.end == CheckEnd::TimedOut => Err(Failure::new(
                 FailureKind::TimedOut,
-                format!("reading the node took longer than {:?}", job.timeout),
+                format!("reading the host took longer than {:?}", job.timeout),
             )),
             Ok(Ok(output)) => {
                 let plan = Arc::clone(&self.plan);

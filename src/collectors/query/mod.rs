@@ -199,7 +199,7 @@ fn run(
             if value.is_nan() {
                 results.not_numbers += 1;
             } else if *count > count_max {
-                let why = "only 1,000 results are stored for a node, and 250 for the cluster: aggregate them";
+                let why = "only 1,000 results are stored for a host, and 250 for the cluster: aggregate them";
                 results.warning = Some(why.to_string());
                 is_complete = false;
             } else if results.values.insert(key(place, cluster, labels), value).is_some() {

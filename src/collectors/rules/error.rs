@@ -20,7 +20,7 @@ pub(super) enum RuleError {
     AllAlertsTooLarge,
     #[error("the labels and annotations of an alert may take {} KiB, and one has more", Alert::BYTES_MAX >> 10)]
     AlertTooLarge,
-    #[error("a result names a node or a cluster that is not among its `clusters`: {0}")]
+    #[error("a result names a host or a cluster that is not among its `clusters`: {0}")]
     ForeignResult(Labels),
     #[error(
         "the labels of a result may take {SET_BYTES_MAX} bytes, and `job` and `instance` {TARGET_BYTES_MAX}"

@@ -18,7 +18,6 @@ use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer, Registry, reload};
 
 use escape::EscapedFields;
-use targets::WithTargets;
 
 /// The format of log lines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -52,7 +51,7 @@ impl FromStr for LogFormat {
 
 /// The default filter: `info` for rscaler and warnings of the libraries. openraft logs only errors, because it warns about each
 /// message that a silent peer does not get, about 40 per second. rscaler itself logs that a peer is silent.
-pub const DEFAULT_FILTER: &str = "warn,openraft=error,rscaler=info,rscaler_raft=info,rscaler_api=info";
+pub const DEFAULT_FILTER: &str = "warn,openraft=error,rscaler=info";
 
 /// The prefixes of the names of the crates that write to the log.
 const CRATES: &[&str] = &[
@@ -144,19 +143,9 @@ where
     S: Subscriber + for<'a> LookupSpan<'a>,
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
 {
-    const DIMMED: &str = "\x1b[2m";
     let layer = tracing_subscriber::fmt::layer().with_writer(writer);
     match format {
-        LogFormat::Text => {
-            let before = if is_coloured { DIMMED } else { " " };
-            let layer = layer.with_ansi(is_coloured).fmt_fields(EscapedFields);
-            layer
-                .map_event_format(|format| WithTargets { format: format.with_ansi(is_coloured), before })
-                .boxed()
-        }
-        LogFormat::Json => {
-            let layer = layer.json().flatten_event(true);
-            layer.map_event_format(|format| WithTargets { format, before: r#""target":""# }).boxed()
-        }
+        LogFormat::Text => layer.with_ansi(is_coloured).fmt_fields(EscapedFields).boxed(),
+        LogFormat::Json => layer.json().flatten_event(true).boxed(),
     }
 }

@@ -35,7 +35,7 @@ async fn requests_and_readings_have_spans_without_secrets() {
     wait_for_log(peer, &format!("request{{id={id} {fields}")).await;
     wait_for_log(peer, r#"problem="malformed"}"#).await;
     // The pool dials in a spawned future.
-    wait_for_log(peer, r#"reading{node=web01 counter=one host="web01" cluster="web"}: rscaler::ssh::pool"#)
+    wait_for_log(peer, r#"reading{node=web01 counter=one host="web01" cluster="web"}: rscaler_ssh::pool"#)
         .await;
     let log = peer.whole_log();
     assert!(!log.contains("swordfish"), "{log}");

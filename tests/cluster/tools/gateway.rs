@@ -35,7 +35,7 @@ async fn ssh_scp_and_rsync_work_through_a_gateway() {
         endpoint: Arc::new(move |node| match node {
             "web01" => Ok(Arc::clone(&web01)),
             "silent" => Ok(Arc::clone(&silent)),
-            node => Err(format!("there is no node `{node}`")),
+            node => Err(format!("there is no host `{node}`")),
         }),
         allows_tcp: false,
     })
@@ -73,7 +73,7 @@ async fn ssh_scp_and_rsync_work_through_a_gateway() {
     assert_eq!(run(rsync).await, (Some(0), String::new(), String::new()));
 
     for (target, why) in [
-        ("web02", "rscaler: there is no node `web02`"),
+        ("web02", "rscaler: there is no host `web02`"),
         ("deploy@web01", &*format!("rscaler: web01 is reached as `{}`, not as `deploy`", user_name())),
         ("silent", "unreachable"),
     ] {

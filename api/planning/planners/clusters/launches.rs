@@ -107,7 +107,7 @@ fn launch_reason(census: &Census<'_>) -> String {
         census.count(|host| host.is_set_up() && (host.mark().is_some() || host.verdict.is_broken())) > 0;
     match scaling.decisions.back() {
         Some(last) if last.to > last.from && !is_replacement && scaling.failures == 0 => last.reason.clone(),
-        _ => format!("{} nodes are there, and {} should be", census.staying(), census.desired),
+        _ => format!("{} hosts are there, and {} should be", census.staying(), census.desired),
     }
 }
 

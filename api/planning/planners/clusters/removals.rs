@@ -23,7 +23,7 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
         (interrupted(census), "its provider takes it back"),
         (excess_of_shared_fault(census), "it is as unhealthy as the others"),
         (surplus(census, reasons), "the cluster shrinks"),
-        (replaced(census, reasons), "another node has taken its place"),
+        (replaced(census, reasons), "another host has taken its place"),
     ];
     let mut changes = Vec::new();
     for (hosts, why) in groups {

@@ -48,7 +48,7 @@ async fn mbeans(request: Request) -> Answer {
     });
     match has_jvm {
         None => return Err(missing(Kind::Node, &node)),
-        Some(false) => return Err(Problem::not_found(format!("JVM of node `{node}`"), &jvm)),
+        Some(false) => return Err(Problem::not_found(format!("JVM of host `{node}`"), &jvm)),
         Some(true) => {}
     }
     let question = JvmQuestion {

@@ -40,7 +40,7 @@ fn warnings_of_change<'a>(future: &Future<'a>, metrics: &MetricCheck<'a>, change
             Some(other) => super::job_warnings::of_schedule_or_trigger(future, other),
             None => Vec::new(),
         };
-        return Vec::from_iter(warnings.iter().map(|warning| format!("{kind} `{name}`: {warning}")));
+        return Vec::from_iter(warnings.iter().map(|warning| format!("{} `{name}`: {warning}", kind.noun())));
     }
     let of_edit = before.and_then(|before| warning_of_edit(future, kind, name, before, after));
     let guess = after.and_then(Spec::get).and_then(|policy| future.guess(policy));
@@ -68,7 +68,7 @@ fn warnings_of_change<'a>(future: &Future<'a>, metrics: &MetricCheck<'a>, change
         .chain(of_steps)
         .chain(super::target_group_warnings::warnings(future, name, before, after))
         .chain(metrics.warning(name, before, after))
-        .map(|warning| format!("{kind} `{name}`: {warning}"))
+        .map(|warning| format!("{} `{name}`: {warning}", kind.noun()))
         .collect()
 }
 

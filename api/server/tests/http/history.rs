@@ -326,7 +326,7 @@ async fn an_undo_names_the_object_that_is_refused_and_what_does_not_come_back() 
     fixture.request(Method::DELETE, "/api/v1/clusters/db", ADMIN).send().await.unwrap();
     let refused = undo(&fixture, json!({"change": change})).await.text();
     assert!(
-        refused.contains("node `db01`: ") && refused.contains(&format!("undo --change {change}")),
+        refused.contains("host `db01`: ") && refused.contains(&format!("undo --change {change}")),
         "{refused}"
     );
     fixture.put("/api/v1/clusters/db", json!({})).await;
@@ -341,7 +341,7 @@ async fn an_undo_says_what_is_lost_if_the_deletion_has_kept_nothing() {
     fixture.request(Method::DELETE, "/api/v1/nodes/web03", ADMIN).send().await.unwrap();
     fixture.handle.submit(Actor::System, Command::UseLevel(FEATURE_LEVEL)).await.unwrap();
     let message = undo(&fixture, json!({"kind": "node", "name": "web03"})).await.text();
-    assert!(message.contains("node `web03` comes back without its host keys"), "{message}");
+    assert!(message.contains("host `web03` comes back without its host keys"), "{message}");
     fixture.request(Method::DELETE, "/api/v1/nodes/web03", ADMIN).send().await.unwrap();
     let message = undo(&fixture, json!({"kind": "node", "name": "web03"})).await.text();
     assert!(message.contains("created") && !message.contains("without"), "{message}");

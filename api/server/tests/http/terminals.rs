@@ -113,7 +113,7 @@ async fn connections_to_nodes_are_refused_with_a_reason() {
         (error.status().unwrap(), error.to_string())
     };
     assert_eq!(failure(VIEWER, "web01", None).await.0, 403);
-    assert_eq!(failure(OPERATOR, "none", None).await, (404, "there is no node `none`".to_string()));
+    assert_eq!(failure(OPERATOR, "none", None).await, (404, "there is no host `none`".to_string()));
     assert_eq!(failure(OPERATOR, "web02", Some("ops")).await, (503, "web02 is down".to_string()));
     assert_eq!(fixture.get("/api/v1/nodes/web01/ssh").await.status, 426);
 

@@ -78,7 +78,7 @@ pub(super) fn convert(
     });
     if !names.is_empty() {
         import.differences.push(
-            "actions: rscaler stops an action that takes longer than its `timeout` on a node; PyScaler did not"
+            "actions: rscaler stops an action that takes longer than its `timeout` on a host; PyScaler did not"
                 .to_string(),
         );
     }

@@ -86,7 +86,7 @@ def match_hosts(manager, nodes, playbook_directory, excluded, job):
         if node is None and connection != "local" and host.name in nodes.by_name:
             node = nodes.by_name[host.name]
             Display().warning(
-                f"{host.name} is reached at {node.hostname}:{node.port} as its node says, not at {address}{f':{port}' if port else ''}"
+                f"{host.name} is reached at {node.hostname}:{node.port} as configured in rscaler, not at {address}{f':{port}' if port else ''}"
             )
         if node:
             nodes.assign(host.name, node, address, port)
@@ -95,7 +95,7 @@ def match_hosts(manager, nodes, playbook_directory, excluded, job):
             if connection != "local" and host.name not in constants.LOCALHOST:
                 excluded.add(host.name)
     if excluded and not job["is_test"]:
-        Display().warning(f"no play runs on these hosts of the inventory, because they are no nodes: {listing(excluded)}")
+        Display().warning(f"no play runs on these hosts of the inventory, because they were not added to rscaler: {listing(excluded)}")
     return set(nodes.of_host.values())
 
 

@@ -139,7 +139,7 @@ class Chooser:
         """Without `--hosts`, `c.host` is the setting of that name."""
         setting = connection.config.get("host")
         if setting and setting != connection.host:
-            conflict = f"`c.host` is a node of this step, but the script's setting `host` is {setting}"
+            conflict = f"`c.host` is a host of this step, but the script's setting `host` is {setting}"
             self.step.doubt(f"{conflict}. {WITHOUT_HOSTS}")
 
 

@@ -174,7 +174,7 @@ class Step:
         if self.apart_for and has_connected:
             self.object_to(self.explain_conflict(f"`{task}` works only on hosts of its own, and does that again for each host"))
         if self.is_together and len(self.names) > 1:
-            self.tell(f"`{task}` does not use the nodes of the step, and the script has hosts of its own, so it runs once")
+            self.tell(f"`{task}` does not use the hosts of the step, and the script has hosts of its own, so it runs once")
 
     def tell_choice(self) -> None:
         """Says what was chosen for an action that lacks the field `fab`. If the jobs were gathered, that has been said."""
@@ -275,7 +275,7 @@ class Step:
         """Leaves out the hosts that don't stay, and says so."""
         kept = [host for host in hosts if self.stays(host, choice)]
         if kept and len(kept) < len(hosts):
-            why = "this step is only for the nodes that it names" if self.is_limited else "there is no such node"
+            why = "this step is only for the hosts that it names" if self.is_limited else "rscaler has no such host"
             self.tell(f"`{task}` leaves out {listed([host for host in hosts if host not in kept])}: {why}")
         return self.without_spared(task, kept)
 

@@ -102,7 +102,7 @@ class InTurn:
         try:
             with suppress(Repeated):
                 return self.task.run(*arguments, **options)
-            print(f"[{state.env.host}] `{self.task.name}` has hosts of its own and does not use this node, so it runs once")
+            print(f"[{state.env.host}] `{self.task.name}` has hosts of its own and does not use this host, so it runs once")
             return None
         finally:
             Watched.turns.pop()

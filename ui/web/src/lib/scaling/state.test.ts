@@ -6,7 +6,7 @@ const FULL = "no host of the pool `spare` is free";
 
 function growing(seconds: number, machine: object = {}): Scaling {
   const waiting = {
-    reason: `no choice of its profile can be launched: ${FULL}`,
+    reason: FULL,
     since: new Date(NOW - seconds * 1000).toISOString(),
   };
   return {
