@@ -217,6 +217,41 @@ fn apply_reads_no_clock_and_no_unordered_map() {
     assert!(impure.is_empty(), "{impure:#?}");
 }
 
+/// A peer does no work below the previous release's level, so a branch for an older level would be dead code.
+#[test]
+fn only_the_replicated_core_and_readers_of_stored_data_know_an_older_feature_level() {
+    let core =
+        ["raft/command/", "raft/decide/", "raft/model/", "raft/series/", "raft/state/", "raft/stored/"];
+    let gate = [
+        "raft/replication/engine/consensus/commit.rs",
+        "src/program/server/gate.rs",
+        "src/scheduler/levels.rs",
+    ];
+    // The second accepts the actions that 0.1.0 has stored, if they are applied again.
+    let readers = ["raft/replication/peer/legacy/", "api/types/objects/action/mod.rs"];
+    let newest = format!(" = {};", rscaler_model::level::FEATURE_LEVEL);
+    let constants =
+        include_str!("../raft/model/level/mod.rs").lines().filter(|line| !line.ends_with(&newest));
+    let older: BTreeSet<&str> =
+        constants.filter_map(|line| Some(line.split_once(": u16")?.0.rsplit_once(' ')?.1)).collect();
+    assert!(older.contains("PREVIOUS_RELEASE"), "{older:?}");
+    let strangers = offenders(|path, text| {
+        if is_test(path) || core.iter().chain(&gate).chain(&readers).any(|home| path.starts_with(home)) {
+            return None;
+        }
+        let statements = without_tests(text).split(';');
+        let about_levels = statements.filter(|it| it.contains("level::"));
+        for statement in about_levels {
+            let mut names = statement.split(|c: char| !c.is_alphanumeric() && c != '_');
+            if let Some(name) = names.find(|name| older.contains(name)) {
+                return Some(format!("names the level {name}"));
+            }
+        }
+        None
+    });
+    assert!(strangers.is_empty(), "{strangers:#?}");
+}
+
 #[test]
 fn folders_stay_small() {
     let mut counts = BTreeMap::<&Path, usize>::new();

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::{ByteStream, Call, Client, Error, EventFilter};
 
-/// Which events are wanted. Peers before 0.4.0 accept only `filter`.
+/// Which events are wanted.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
 pub struct Search {
     /// The conditions that are not about the fact.

@@ -6,8 +6,8 @@
 //! highest log index that an answer has shown, so that a peer that lags behind does not answer with older data. Start
 //! reading at [`Client`]; `calls` has one method for each endpoint.
 //!
-//! A peer may run another version than the client, as during an upgrade. So a field that is added to the type of an answer must be
-//! `#[serde(default)]`, or newer clients can't read the answers of older peers.
+//! During an upgrade, a peer may still run the previous release. So a field that is added to the type of an answer must be
+//! `#[serde(default)]` for one release.
 
 pub mod events;
 pub mod json;

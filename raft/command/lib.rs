@@ -5,7 +5,6 @@ mod audit;
 mod backups;
 pub mod built_in;
 pub mod cluster_changes;
-pub mod frozen;
 mod objects;
 pub mod opinions;
 mod outcome;
@@ -363,8 +362,8 @@ pub enum Command {
         /// The limit for which `before` was computed. The command is refused if the limit has changed since.
         keep_bytes: u64,
     },
-    /// Activates the changes that this feature level makes to the behavior of older commands. The leader proposes it once all
-    /// peers support the level.
+    /// Activates the changes that this feature level makes to the behavior of older commands. It is proposed once all
+    /// peers support the level, or a majority for the level of the previous release.
     #[since(*_0)]
     UseLevel(u16),
     /// Changes the files of a project, or which of them a run uses.

@@ -55,8 +55,6 @@ impl Command {
     pub fn is_worth_packing(&self) -> bool {
         match self {
             Command::Samples(batch) => batch.rows.len() >= ITEMS_MIN,
-            // Always pack this command, even if it is small. Some versions of the first feature level can't decode it, and only
-            // the packed form keeps those versions from joining.
             Command::Collected(_) => true,
             _ => false,
         }

@@ -34,7 +34,7 @@ pub enum Progress {
     },
     /// The task asks a person something, or no longer waits for an answer.
     Asks(Option<Question>),
-    /// A checkpoint or a list of failed hosts as text, for older peers: see [`crate::frozen`].
+    /// A checkpoint or a list of failed hosts as text. Only old logs have it.
     Reached(String),
     /// The task stores a file. The file replaces an earlier one with the same name.
     Leaves(TaskFile),

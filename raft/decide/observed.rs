@@ -91,8 +91,8 @@ pub struct Host {
     pub name: Name,
     pub machine: Option<Arc<Machine>>,
     pub health: Health,
-    /// The record that the planner has stored about this host for its own use. It is `None` while an older peer prevents such records.
-    pub record: Option<Vec<u8>>,
+    /// The record that the planner has stored about this host for its own use.
+    pub record: Vec<u8>,
     pub verdict: Verdict,
     /// Whether the host is set up, unmarked, and counts towards the desired number.
     pub is_capacity: bool,

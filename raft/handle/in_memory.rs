@@ -46,6 +46,7 @@ impl InMemoryEngine {
     }
 
     /// Starts a control plane at the first feature level, so it follows the rules of the oldest logs until a command raises the level.
+    /// Tests use it to store data as an earlier release did.
     pub async fn start_at_first_level() -> Handle {
         let replica = SharedState::new(State::new(), 0);
         let local = PeerId(1);

@@ -16,17 +16,13 @@ pub(crate) use self::engine::why_needed;
 pub use self::engine::{Answerer, Engine, Leadership, Member};
 use crate::shared_state::{Committed, SharedState};
 use rscaler_command::payload::Payload;
-use rscaler_command::{Collected, Command, Outcome, Proposal, RejectionKind, Reply};
+use rscaler_command::{Command, Outcome, Proposal, Reply};
 pub use rscaler_command::{EngineError, SubmitError};
-use rscaler_model::level;
 use rscaler_model::secrets::{Keyring, SharedKeyring};
 use rscaler_model::{Origin, PeerId, RequestId, Timestamp};
 use rscaler_series::BlockSource;
 use rscaler_state::State;
 use rscaler_state::limits;
-
-/// How many commands for single nodes are proposed together while some peer is too old for [`Command::Collected`].
-const SINGLE_COMMANDS_AT_ONCE: usize = 256;
 
 /// How long a proposal is retried while no leader can be found, before the caller gets an error.
 pub const TIMEOUT: Duration = Duration::from_secs(10);
@@ -117,43 +113,18 @@ impl Handle {
         self.commit(proposal, &|payload| self.engine.propose_unhurried(payload, deadline)).await
     }
 
-    /// Encodes a proposal, with its samples packed if all peers can read that, and passes it to `propose`.
+    /// Encodes a proposal, with its samples packed, and passes it to `propose`.
     fn commit<'a, 'engine: 'a>(
         &'a self,
-        proposal: Proposal,
+        mut proposal: Proposal,
         propose: &'a (dyn Fn(Payload) -> BoxFuture<'engine, Result<Outcome, EngineError>> + Sync),
     ) -> BoxFuture<'a, Result<Reply, SubmitError>> {
         Box::pin(async move {
             limits::check(&proposal.command)?;
-            let may_pack = proposal.command.is_worth_packing()
-                && self.read(|state| state.check_level(level::COMPACT).is_ok());
-            if may_pack {
-                let command = proposal.command.clone().packed();
-                let packed = Proposal { request: proposal.request, origin: proposal.origin.clone(), command };
-                match propose(encode(packed)?).await? {
-                    // The leader refuses the packed form if it already knows of an older peer. The command is then proposed unpacked.
-                    Err(refused) if refused.kind == RejectionKind::Conflict => {}
-                    outcome => return Ok(outcome?),
-                }
+            if proposal.command.is_worth_packing() {
+                proposal.command = proposal.command.packed();
             }
-            let Command::Collected(Collected { samples, checks }) = proposal.command else {
-                return Ok(propose(encode(proposal)?).await??);
-            };
-            // Split the readings into one command for each node, because an older peer knows only such commands.
-            let rows: u32 = samples.iter().map(|batch| batch.rows.len() as u32).sum();
-            let commands =
-                samples.into_iter().map(Command::Samples).chain(checks.into_iter().map(Command::Checks));
-            let payloads = commands
-                .map(|command| encode(Proposal { request: None, origin: proposal.origin.clone(), command }));
-            let mut accepted = 0;
-            for payloads in payloads.collect::<Result<Vec<_>, _>>()?.chunks(SINGLE_COMMANDS_AT_ONCE) {
-                for outcome in futures::future::try_join_all(payloads.iter().cloned().map(propose)).await? {
-                    if let Ok(Reply::Samples { accepted: more, .. }) = outcome {
-                        accepted += more;
-                    }
-                }
-            }
-            Ok(Reply::Samples { accepted, dropped: rows - accepted, full: None })
+            Ok(propose(encode(proposal)?).await??)
         })
     }
 

@@ -26,7 +26,7 @@ use futures::future::BoxFuture;
 use futures::stream::{BoxStream, FuturesUnordered};
 use rscaler_command::{BackupChange, BackupRetention, Command, StoredBackup};
 use rscaler_handle::{Handle, SubmitError};
-use rscaler_model::{Actor, BackupDestination, BackupPlan, Executor, Name, Timestamp, level};
+use rscaler_model::{Actor, BackupDestination, BackupPlan, Executor, Name, Timestamp};
 use tokio::io::AsyncReadExt;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use tokio_util::io::StreamReader;
@@ -193,7 +193,7 @@ impl Maker {
         store::store(&*destination, &names, began, keep, pieces).await
     }
 
-    /// Gives the backup its expiry. Until all peers can store that, each backup derives the expiries from the plan again.
+    /// Gives the backup its expiry.
     async fn retain(
         &self,
         name: &Name,
@@ -203,10 +203,8 @@ impl Maker {
     ) -> anyhow::Result<BackupRetention> {
         let progress = self.handle.read(|state| state.backup_progress(name));
         let retention = retention::with_backup(plan, &progress, began);
-        if self.handle.read(|state| state.level_in_log() >= level::BACKUP_EXPIRY) {
-            let change = BackupChange::Retain { plan: name.clone(), maker, retention: retention.clone() };
-            self.submit_until_answered(maker, change).await.context("its expiry can't be stored")?;
-        }
+        let change = BackupChange::Retain { plan: name.clone(), maker, retention: retention.clone() };
+        self.submit_until_answered(maker, change).await.context("its expiry can't be stored")?;
         Ok(retention)
     }
 }

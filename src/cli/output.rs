@@ -241,11 +241,6 @@ pub fn coloured(text: &str, code: u8) -> String {
     }
 }
 
-/// Returns the text of an event or a mark, or its message if it has no text. Peers before 0.4.0 send only the message.
-pub(crate) fn text_or_message<'a>(text: &'a str, message: &'a str) -> &'a str {
-    if text.is_empty() { message } else { text }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;

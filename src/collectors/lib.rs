@@ -25,7 +25,6 @@ mod evaluation;
 mod exporters;
 mod fleet;
 mod forward;
-mod frozen;
 mod jmx;
 mod outbox;
 mod own_metrics;
@@ -42,7 +41,6 @@ mod spans;
 mod ssh;
 mod status;
 mod trial;
-mod versioned;
 mod witness;
 
 use std::sync::Arc;

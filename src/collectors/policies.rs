@@ -89,7 +89,7 @@ fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Expressions> {
     let own = state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| {
         let expressions =
             state.expressions_of(cluster).filter(|expressions| !expressions.texts.is_empty())?;
-        // Use the policy's name if there is one, because peers of earlier releases distribute policies by their names.
+        // Use the policy's name if there is one, because all peers must distribute policies alike, also during an upgrade.
         let name = state.policy_of(cluster).map_or(cluster, |(policy, _)| policy);
         (responsible_peer(&peers, name.as_str()) == Some(handle.local()))
             .then(|| (cluster.clone(), expressions))

@@ -27,7 +27,6 @@ use super::plan::{Job, Work};
 use super::read_requests::ReadRequests;
 use super::round::Earlier;
 use super::ssh::{Reader, Visit, unreachable};
-use super::versioned;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A round lasts at least this many times as long as observing took, so that a large outage takes only a part of a core.
@@ -324,7 +323,7 @@ async fn try_counter(reader: &Reader, place: &Name, counter: &Name) -> Option<An
         Ok(_) => return Some(Answer::Success),
     };
     if let Some(status) = read.http_status {
-        return Some(reader.handle.read(|state| versioned::wrong_answer(state, status)));
+        return Some(Answer::Error(status));
     }
     is_missed(&job.definition, failure).then_some(Answer::Failure)
 }

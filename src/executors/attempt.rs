@@ -195,13 +195,7 @@ impl AttemptRunner {
     fn reports(&self) -> Reports {
         let reporter = self.reporter.clone();
         let session = self.session;
-        Reports {
-            reporter,
-            task: self.id(),
-            node: self.task.node.clone(),
-            attempt: self.task.attempt,
-            session,
-        }
+        Reports { reporter, task: self.id(), attempt: self.task.attempt, session }
     }
 
     fn asker(&self) -> Asker {

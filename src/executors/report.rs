@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use rscaler_command::{Command, Ending, Progress, Reply, TaskReport, frozen};
+use rscaler_command::{Command, Ending, Progress, Reply, TaskReport};
 use rscaler_handle::{EngineError, Handle, SubmitError};
-use rscaler_model::{Actor, Name, RequestId, TaskCheckpoint, TaskFailure, TaskFile, TaskId};
-use rscaler_state::task_facts;
+use rscaler_model::{Actor, RequestId, TaskCheckpoint, TaskFailure, TaskFile, TaskId};
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
@@ -43,7 +42,6 @@ pub(super) enum ReportOutcome {
 pub struct Reports {
     pub(super) reporter: Reporter,
     pub(super) task: TaskId,
-    pub(super) node: Option<Name>,
     pub(super) attempt: u32,
     pub(super) session: u64,
 }
@@ -51,11 +49,6 @@ pub struct Reports {
 impl Reports {
     /// Submits reports in order, and returns what happened to the last one.
     pub(super) async fn send(&self, all: impl IntoIterator<Item = Progress>) -> ReportOutcome {
-        let mut all = Vec::from_iter(all);
-        if !self.reporter.handle.read(task_facts::are_stored) {
-            let Some(texts) = frozen::as_text(all, self.node.as_ref()) else { return ReportOutcome::Refused };
-            all = texts;
-        }
         self.reporter.report(self.task, self.attempt, self.session, all).await
     }
 

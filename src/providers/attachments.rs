@@ -67,7 +67,7 @@ pub(super) async fn run(handle: &Handle, providers: &Providers) {
 /// Returns the hosts of each EC2 profile, or nothing if this peer may not act.
 fn hosts_by_profile(handle: &Handle) -> BTreeMap<Name, Vec<Host>> {
     let is_leader = handle.leadership().borrow().is_local();
-    if !is_leader || !handle.read(State::has_rotation) || handle.read(State::is_plane_paused) {
+    if !is_leader || handle.read(State::is_plane_paused) {
         return BTreeMap::new();
     }
     handle.read(target_groups::hosts_by_profile)
@@ -155,29 +155,14 @@ impl Round<'_> {
         }
     }
 
-    /// Stores what the plan is about to change. A row with a history is refused while a peer of 0.4.0 is a member; the round then goes on
-    /// without storing the history.
+    /// Stores what the plan is about to change.
     async fn store(&self, plan: &Plan, before: &Withdrawals) -> Result<(), SubmitError> {
-        let stored = self.store_row(plan.withdrawals.clone(), plan, before).await;
-        if stored.is_ok() || plan.withdrawals.history == before.history {
-            return stored;
-        }
-        let row = Withdrawals { history: before.history.clone(), ..plan.withdrawals.clone() };
-        self.store_row(row, plan, before).await
-    }
-
-    async fn store_row(
-        &self,
-        row: Withdrawals,
-        plan: &Plan,
-        before: &Withdrawals,
-    ) -> Result<(), SubmitError> {
-        if row == *before && plan.registrations.is_empty() {
+        if plan.withdrawals == *before && plan.registrations.is_empty() {
             return Ok(());
         }
         self.submit(Command::NoteWithdrawals {
             profile: self.profile.clone(),
-            withdrawals: Box::new(row),
+            withdrawals: Box::new(plan.withdrawals.clone()),
             registrations: plan.registrations.clone(),
         })
         .await

@@ -74,9 +74,6 @@ async fn notices_of(
 
 fn spot_machines(state: &State) -> BTreeMap<MachineSource, Nodes> {
     let mut sources: BTreeMap<MachineSource, Nodes> = BTreeMap::new();
-    if !state.keeps_machine_facts() {
-        return sources;
-    }
     for (node, machine) in state.machines() {
         let (MachineStage::InService, None, Some(instance)) = (machine.stage, machine.run, &machine.instance)
         else {

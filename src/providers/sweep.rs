@@ -361,17 +361,8 @@ pub(super) fn machine_report(node: &Name, instance: &str, state: MachineState, r
     MachineSeen { node: node.clone(), instance: instance.to_string(), state, reason: reason.to_string() }
 }
 
-/// Submits the reports that all peers can read. Returns whether that has worked.
+/// Submits the reports. Returns whether that has worked.
 pub(super) async fn report(handle: &Handle, seen: &[MachineSeen]) -> bool {
-    use MachineState::{Gone, Impaired, Orphaned, Recovered};
-    let mut seen = seen.to_vec();
-    if !handle.read(State::scales_carefully) {
-        let retiring = seen.iter_mut().filter(|seen| seen.state == MachineState::Retiring);
-        retiring.for_each(|seen| seen.state = MachineState::Unhealthy);
-    }
-    if !handle.read(State::keeps_machine_facts) {
-        seen.retain(|seen| matches!(seen.state, Gone | Impaired | Orphaned | Recovered));
-    }
     for part in seen.chunks(MachineSeen::MACHINES_MAX) {
         if let Err(error) = handle.submit(Actor::System, Command::SeeMachines(part.to_vec())).await {
             warn!(machines = part.len(), %error, "the state of machines could not be reported");

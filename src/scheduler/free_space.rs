@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rscaler_command::Command;
 use rscaler_handle::Handle;
-use rscaler_model::{Actor, Elapsed, level};
+use rscaler_model::{Actor, Elapsed};
 use rscaler_state::{KeepLimits, State};
 use tokio::time::{Instant, sleep};
 use tracing::debug;
@@ -44,7 +44,7 @@ pub(crate) async fn run(handle: Handle) {
         if elapsed != clock.0 {
             clock = (elapsed, Instant::now());
         }
-        if clock.1.elapsed() < STOPPED_AFTER || handle.read(State::level_in_log) < level::FULL_DISKS {
+        if clock.1.elapsed() < STOPPED_AFTER {
             continue;
         }
         let present = handle.read(Causes::of);

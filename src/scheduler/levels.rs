@@ -5,7 +5,7 @@ use std::time::Duration;
 use rscaler_command::Command;
 use rscaler_handle::Handle;
 use rscaler_model::Actor;
-use rscaler_model::level::FEATURE_LEVEL;
+use rscaler_model::level::{FEATURE_LEVEL, PREVIOUS_RELEASE};
 use tokio::time::sleep;
 use tracing::{debug, info};
 
@@ -20,7 +20,23 @@ pub(crate) async fn run(handle: Handle) {
                 Ok(_) => return info!(feature_level = FEATURE_LEVEL, "all peers know this feature level"),
                 Err(error) => debug!(%error, "the feature level is not in use yet"),
             }
+        } else {
+            stop_outdated_peers(&handle).await;
         }
         sleep(EVERY).await;
+    }
+}
+
+/// Repeats the entry at which a peer from before the previous release stops and asks to be upgraded. If such a peer returns late, it
+/// catches up from a snapshot, and would never see the first such entry.
+async fn stop_outdated_peers(handle: &Handle) {
+    let members = handle.members().await;
+    let is_needed = handle.read(|state| {
+        let mut answering = members.iter().filter(|it| it.answers).filter_map(|it| state.peer(it.peer));
+        state.level_in_log() >= PREVIOUS_RELEASE
+            && answering.any(|peer| peer.feature_level < PREVIOUS_RELEASE)
+    });
+    if is_needed && let Err(error) = handle.submit(Actor::System, Command::UseLevel(PREVIOUS_RELEASE)).await {
+        debug!(%error, "an outdated peer was not told to stop");
     }
 }

@@ -11,7 +11,6 @@ use rscaler_handle::aside::aside;
 use rscaler_handle::shared_state::Committed;
 use rscaler_handle::{Handle, SubmitError};
 use rscaler_model::{Actor, Name};
-use rscaler_observe::issues::frozen;
 use rscaler_planners::{clusters, issues};
 use rscaler_state::Notice;
 use rscaler_state::clusters::planned_clusters;
@@ -125,9 +124,6 @@ fn commands(handle: &Handle, planner: &Planner, term: u64, round: u64) -> Vec<Co
         return Vec::new();
     };
     let mut changes = (planner.plan)(handle, round);
-    if handle.read(frozen::is_needed) {
-        return handle.read(|state| frozen::plan_as_evaluations(state, changes));
-    }
     let mut commands = Vec::new();
     while !changes.is_empty() {
         let count = Plan::fitting(&changes);

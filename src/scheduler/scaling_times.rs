@@ -36,9 +36,7 @@ pub(crate) async fn run(handle: Handle) {
     loop {
         let (schedules, now) = handle.read(|state| (schedules(state), state.clock().wall));
         let (mut due, next) = plan(&schedules, now);
-        if handle.read(State::scales_carefully) {
-            due.sort_by_key(|(at, _)| Reverse(*at));
-        }
+        due.sort_by_key(|(at, _)| Reverse(*at));
         let mut wait = next.map_or(WAIT_MAX, |next| next.since(now).min(WAIT_MAX));
         for (at, schedule) in due {
             let Schedule { cluster, version, rule, .. } = schedule;

@@ -58,7 +58,7 @@ impl Client {
         self.read_list(Call::get("/api/v1/suggestions").query("cluster", cluster), ITEMS_MAX).await
     }
 
-    /// Like `suggestions`, but includes the packs. Peers of earlier releases refuse this request.
+    /// Like `suggestions`, but includes the packs.
     pub async fn suggestions_with_packs(&self, cluster: &Name) -> Result<Vec<Suggestion>, Error> {
         let call = Call::get("/api/v1/suggestions").query("cluster", cluster).query("packs", true);
         self.read_list(call, ITEMS_MAX).await

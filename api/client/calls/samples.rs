@@ -105,7 +105,7 @@ pub struct PromqlGraph {
     pub resolution: Option<f64>,
 }
 
-/// Like [`Client::promql_range`], with the extremes between the steps. A peer of an earlier release gives none.
+/// Like [`Client::promql_range`], with the extremes between the steps.
 pub async fn promql_graph(
     client: &Client,
     query: &str,
@@ -114,13 +114,7 @@ pub async fn promql_graph(
 ) -> Result<PromqlGraph, Error> {
     let [start, end, step] = [*range_ms.start(), *range_ms.end(), step_ms].map(seconds);
     let asked = json!({"query": query, "start": start, "end": end, "step": step});
-    match client.fetch(Call::get("/prometheus/api/v1/query_graph").filter(&asked)?).await {
-        Err(error) if error.status() == Some(404) => {
-            let answer = client.promql_range(query, range_ms, step_ms).await?;
-            Ok(PromqlGraph { answer, extremes: Vec::new(), resolution: Some(step_ms as f64 / 1000.0) })
-        }
-        result => result,
-    }
+    client.fetch(Call::get("/prometheus/api/v1/query_graph").filter(&asked)?).await
 }
 
 fn seconds(ms: i64) -> String {

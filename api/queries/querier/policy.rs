@@ -80,12 +80,12 @@ fn measure_with_freshness(
     (purpose, expression): (Purpose, &str),
     at: Timestamp,
 ) -> Result<(ByNode<Vec<f64>>, ByNode<DataStatus>), MeasureError> {
-    let (has_rotation, nodes) = handle.read(|state| {
+    let nodes = handle.read(|state| {
         let nodes = state.nodes_of(cluster).filter(|node| is_relevant(state, node, purpose));
-        (state.has_rotation(), nodes.cloned().collect::<BTreeSet<_>>())
+        nodes.cloned().collect::<BTreeSet<_>>()
     });
     let is_rule = matches!(purpose, Purpose::Rule(_));
-    if !has_rotation || nodes.is_empty() && !is_rule {
+    if nodes.is_empty() && !is_rule {
         let values = measure(handle, querier, cluster, (purpose, expression), at)?;
         return Ok((values, ByNode::new()));
     }

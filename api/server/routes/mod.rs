@@ -64,7 +64,6 @@
 mod compression;
 pub(crate) mod endpoint;
 pub(crate) mod fleet;
-mod frozen;
 mod logins;
 pub mod openapi;
 pub(crate) mod packs;
@@ -74,7 +73,6 @@ mod reply;
 mod router;
 mod stream;
 mod suggestions;
-mod versioned;
 
 mod ask;
 mod docs;

@@ -73,7 +73,7 @@ pub struct HostTest {
     /// The JVMs of the host.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub jvms: Vec<JvmTest>,
-    /// The fingerprint of the host key, if that was accepted. Peers before 0.4.0 don't report it.
+    /// The fingerprint of the host key, if that was accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<String>,
 }

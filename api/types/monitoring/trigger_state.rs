@@ -77,7 +77,7 @@ pub struct TriggerState {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub problem: Option<String>,
-    /// The title of each of its steps, or of its job's. Peers before 0.4.0 do not send them.
+    /// The title of each of its steps, or of its job's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub step_titles: Vec<String>,
 }

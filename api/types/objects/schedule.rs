@@ -225,8 +225,7 @@ pub struct ScheduleState {
     pub waiting: u32,
     /// Its newest run, if that is still kept.
     pub last_run: Option<LastRun>,
-    /// The title of each of its steps, or of its job's. Peers before 0.4.0 do not send them.
-    #[serde(default)]
+    /// The title of each of its steps, or of its job's.
     pub step_titles: Vec<String>,
 }
 

@@ -13,10 +13,5 @@ pub use sentences::{
     comparison, in_host_words, machine_wait, message, reason, scaling_reason, steps, summary, target,
 };
 
-/// The fingerprint in the `detail` of a step `host-key`, from a peer before 0.4.0. Later peers report it as a field.
-pub fn fingerprint(detail: &str) -> Option<&str> {
-    detail.split([' ', ',']).find(|word| word.starts_with("SHA256:"))
-}
-
 #[cfg(test)]
 mod tests;

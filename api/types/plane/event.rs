@@ -23,7 +23,7 @@ pub struct Event {
     /// The name of the token that the request came with. Each login and each browser session has its own.
     #[schema(value_type = Option<String>)]
     pub token: Option<Name>,
-    /// What happened, for programs. Peers before 0.4.0 send neither this, nor `text` and `severity`.
+    /// What happened, for programs. An export from before 0.4.0 has neither this, nor `text` and `severity`.
     #[serde(default, skip_serializing_if = "is_absent")]
     pub fact: Fact,
     /// What happened, as a sentence for people. Its wording may change in any release.

@@ -21,8 +21,7 @@ pub struct Mark {
     pub name: Name,
     /// A sentence that describes it.
     pub message: String,
-    /// The same in the words of an event's `text`. Peers before 0.4.0 do not send it.
-    #[serde(default)]
+    /// The same in the words of an event's `text`.
     pub text: String,
     /// The run of a release.
     pub run: Option<u64>,

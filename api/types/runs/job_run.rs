@@ -101,10 +101,7 @@ pub struct PlannedStep {
     /// The name of its action; absent if the step holds its script, or has `verify` or `reboot`.
     #[schema(value_type = Option<String>)]
     pub action: Option<Name>,
-    /// What people call it: the name of its action, the comment with which its script begins, or a short first line. Peers
-    /// before 0.4.0 do not send it.
-    #[serde(default)]
-    #[schema(required = true)]
+    /// What people call it: the name of its action, the comment with which its script begins, or a short first line.
     pub title: String,
     /// What the action does, in one line.
     pub summary: String,
@@ -180,8 +177,7 @@ pub struct JobState {
     /// The `outcome` of that run, if it has one. For an automatic rollback, that of the failed release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outcome: Option<String>,
-    /// The title of each of its steps. Peers before 0.4.0 do not send them.
-    #[serde(default)]
+    /// The title of each of its steps.
     pub step_titles: Vec<String>,
 }
 
@@ -216,7 +212,7 @@ impl From<&JobRun> for JobRequest {
             with: show_arguments(&job.with),
             cluster: None,
             node: None,
-            // Earlier clients refuse unknown fields here, so a run shows its hosts and labels in its `Narrowing` instead.
+            // A run shows its hosts and labels in its `Narrowing` instead.
             nodes: Vec::new(),
             labels: Labels::default(),
             reference,

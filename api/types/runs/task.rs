@@ -23,10 +23,7 @@ pub struct Task {
     /// The type of the action, such as `command` or `copy`.
     #[serde(rename = "type")]
     pub kind: String,
-    /// What people call it: the name of its action, the comment with which its script begins, or a short first line. Peers
-    /// before 0.4.0 do not send it.
-    #[serde(default)]
-    #[schema(required = true)]
+    /// What people call it: the name of its action, the comment with which its script begins, or a short first line.
     pub title: String,
     /// What the task does, in one line, such as `uptime -p` or the first line of the script. If there is more, it ends
     /// with `…`; the run has the complete text.

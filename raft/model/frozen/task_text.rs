@@ -1,5 +1,5 @@
 //! The texts in which releases up to 0.3.0 store a task's failure and checkpoint. Never change them: old logs are replayed with
-//! these parsers, older peers read the texts during an upgrade, and the API still offers `stage`.
+//! these parsers, and the API still offers `stage`.
 
 use crate::{Name, Task, TaskCheckpoint, TaskFailure, TaskState};
 
@@ -48,11 +48,6 @@ pub fn stage_of_failure(failure: &TaskFailure) -> Option<String> {
 /// The `stage` that lists these missed hosts. `None` if their names don't fit.
 pub fn stage_of_missed(nodes: &[Name]) -> Option<String> {
     with_names(MISSED, nodes)
-}
-
-/// Words an error so that [`failure_in_reason`] reads it as [`TaskFailure::Unreachable`].
-pub fn reason_of_unreachable(node: &Name, error: String) -> String {
-    if says_unreachable(&error) { error } else { format!("{node}: {UNREACHABLE}{error}") }
 }
 
 /// Parses a `stage`. The type of the task's action is needed because `following` is also a valid name of a host.

@@ -10,6 +10,8 @@ pub(crate) mod leveled;
 pub const FEATURE_LEVEL: u16 = 14;
 /// The level of the previous release. A rolling upgrade starts from it, and a peer does no work until the log has it.
 pub const PREVIOUS_RELEASE: u16 = 13;
+/// The version number of the release that has the level [`PREVIOUS_RELEASE`].
+pub const PREVIOUS_VERSION: &str = "0.5.0";
 /// The level that every version supports.
 pub const FIRST: u16 = 1;
 /// Samples may be compressed, and proposals may wait at the leader for its next write.

@@ -22,7 +22,7 @@ use crate::engine::store::{
     Applied, BlockKey, Changes, Fatal, Incoming, MembershipRecord, Opened, Store, StoredMembership, Wanted,
 };
 use rscaler_model::secrets::Keyring;
-use rscaler_model::{Fingerprint, Kind, LogPosition, PeerId, PeerRole, level};
+use rscaler_model::{Fingerprint, Kind, LogPosition, PeerId, PeerRole};
 use rscaler_state::State;
 
 /// How many blocks are requested at a time.
@@ -94,10 +94,8 @@ async fn restore_into(
         legacy::receive(&store, old, source).await?
     } else {
         let (mut state, original) = receive(&store, source).await?;
-        if setup.config.feature_level >= level::BELONGINGS {
-            state.remember_original(&original.to_string());
-        }
-        rscaler_state::ownership::await_providers_at(&mut state, setup.config.feature_level);
+        state.remember_original(&original.to_string());
+        rscaler_state::ownership::await_providers(&mut state);
         state
     };
     let key = certificate::generate_key()?;

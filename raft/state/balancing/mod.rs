@@ -60,7 +60,7 @@ pub enum Absence<'a> {
 
 impl State {
     /// Whether all peers know the rules of [`level::ROTATION`].
-    pub fn has_rotation(&self) -> bool {
+    pub(crate) fn has_rotation(&self) -> bool {
         self.level_in_log() >= level::ROTATION
     }
 

@@ -57,7 +57,7 @@ pub(crate) enum NoSender {
 impl State {
     /// Whether executors may end with [`EndingResult::Refused`] or [`EndingResult::Postponed`], and alerts are sent again. This is true
     /// once all peers support it.
-    pub fn tracks_deliveries(&self) -> bool {
+    pub(crate) fn tracks_deliveries(&self) -> bool {
         self.level_in_log() >= level::DELIVERIES
     }
 

@@ -351,7 +351,7 @@ impl State {
         for host in &interrupted {
             self.end_stranding(Actor::System.into(), host);
         }
-        crate::releases::versioned::after_restore(self, founder.feature_level);
+        crate::releases::versioned::after_restore(self);
         // The new control plane counts its terms from 1. Without this, ticks of its first leaders would be refused as those
         // of old leaders.
         self.globals.tick_term = 0;

@@ -219,7 +219,7 @@ fn after_a_restore_only_new_hosts_get_the_backups_release() {
     let mut driver = hosts(&["a", "b"]);
     cordon(&mut driver, "b", None);
     release(&mut driver, "1");
-    driver.change_outside_log(|state| super::versioned::after_restore(state, 0));
+    driver.change_outside_log(super::versioned::after_restore);
     driver.apply(Command::Uncordon(name("b"))).unwrap();
     driver.put("c", node("web"));
     assert_eq!(only(&work(&mut driver, "nothing"), "install"), ["c: install 1"]);
@@ -282,7 +282,7 @@ fn after_a_restore_a_rollback_needs_its_number_until_the_next_release() {
     let mut driver = cluster_of(1, |_| ());
     release(&mut driver, "1");
     release(&mut driver, "2");
-    driver.change_outside_log(|state| super::versioned::after_restore(state, 0));
+    driver.change_outside_log(super::versioned::after_restore);
     assert!(previous_release(&driver.state, &name("web"), None).unwrap_err().message.contains("backup"));
     release(&mut driver, "3");
     assert_eq!(previous_release(&driver.state, &name("web"), None).unwrap(), 2);

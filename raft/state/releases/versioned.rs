@@ -35,7 +35,7 @@ crate::versioned_rules! {
     fn is_closing_message(state: &State, run: &Run, step: &RunStep) -> bool = tolerance::is_closing_message;
     fn compare_keys(state: &mut State, host: &Name, keys: &[String]) = key_changes::compare_keys;
     // The installed releases may have changed since the backup.
-    fn after_restore(state: &mut State, founder_level: u16) = |state, _| installed::unconfirm_all(state);
+    fn after_restore(state: &mut State) = installed::unconfirm_all;
     fn spared_entry(state: &State, cluster: &Name, new: &Release) -> Option<u64> = history::last_different;
     fn has_version(state: &State, host: &Name, job: &Name) -> bool
         = |state, host, job| state.releases_on(host).contains_key(job);

@@ -15,7 +15,7 @@ use rscaler_model::{
 
 impl State {
     /// Whether all peers know [`MachineFacts`], so that the reports and findings about them may be sent.
-    pub fn keeps_machine_facts(&self) -> bool {
+    pub(crate) fn keeps_machine_facts(&self) -> bool {
         self.level_in_log() >= MACHINE_FACTS
     }
 

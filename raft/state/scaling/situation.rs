@@ -38,7 +38,7 @@ impl<'a> Source<'a> {
 
 impl State {
     /// Whether all peers know the decisions of [`level::SCALING`].
-    pub fn scales_carefully(&self) -> bool {
+    pub(crate) fn scales_carefully(&self) -> bool {
         self.level_in_log() >= level::SCALING
     }
 

@@ -2,7 +2,6 @@
 
 use super::readings::Values;
 use super::{machines, scaling_history, schedules, shrinking};
-use crate::balancing::host::Host;
 use crate::balancing::verdict;
 use crate::runs::held_steps::Gate;
 use crate::{Notice, State};
@@ -17,7 +16,6 @@ crate::versioned_rules! {
     fn meet(state: &mut State, cluster: &Name, policy: &ScalingPolicy) -> bool = |_, _, _| false;
     fn judge_health(state: &mut State, readings: &PolicyReadings, results: &Values) = wake_planner;
     fn keep_machines(state: &mut State, cluster: &Name, hosts: &[Name]) = unmark;
-    fn planner_record(state: &State, row: &Host) -> Option<Vec<u8>> = |_, row| Some(row.record.clone());
     fn is_proven(state: &State, cluster: &Name, host: &Name) -> bool = verdict::is_proven;
     fn choose_leaving(state: &State, cluster: &Name, choose: Option<&Choose>, without: &[Name])
         -> Option<Name> = shrinking::choose;

@@ -28,8 +28,8 @@ pub(crate) struct FailedHosts<'a> {
     pub(crate) were_unreachable: bool,
 }
 
-/// Whether all peers know typed facts. Until then, executors convert their reports with [`rscaler_command::frozen`].
-pub fn are_stored(state: &State) -> bool {
+/// Whether the log has reached the level of typed facts.
+pub(super) fn are_stored(state: &State) -> bool {
     state.level_in_log() >= level::FACTS
 }
 

@@ -3,7 +3,8 @@
 
 use std::borrow::Cow;
 
-use rscaler_command::{Command, Ending, EndingResult, Progress, frozen};
+use rscaler_command::{Command, Ending, EndingResult, Progress};
+use rscaler_model::frozen::task_text;
 use rscaler_model::*;
 
 use super::facts;
@@ -43,7 +44,7 @@ fn running_playbook(level: u16) -> Driver {
     driver
 }
 
-/// Reports on task 1 in the form that an executor chooses for the present level.
+/// Reports on task 1 in the form that a log of the present level has.
 fn report(driver: &mut Driver, progress: Progress) {
     if facts::are_stored(&driver.state) {
         assert!(driver.report(1, progress));
@@ -53,11 +54,21 @@ fn report(driver: &mut Driver, progress: Progress) {
 }
 
 fn report_as_text(driver: &mut Driver, progress: Progress) {
-    let node = driver.task(1).node.clone();
-    for text in frozen::as_text(vec![progress], node.as_ref()).unwrap() {
-        assert!(text.feature_level() <= OLD);
-        assert!(driver.report(1, text));
-    }
+    let text = match progress {
+        Progress::Checkpoint(checkpoint) => Progress::Reached(task_text::stage_of_checkpoint(&checkpoint)),
+        Progress::Finished(mut ending) => {
+            let failure = ending.failure.take().unwrap();
+            if driver.task(1).node.is_none() {
+                assert!(driver.report(1, Progress::Reached(task_text::stage_of_failure(&failure).unwrap())));
+            } else if matches!(failure, TaskFailure::Unreachable(_)) {
+                ending.reason = ending.reason.map(|reason| format!("web01: unreachable: {reason}"));
+            }
+            Progress::Finished(ending)
+        }
+        other => other,
+    };
+    assert!(text.feature_level() <= OLD);
+    assert!(driver.report(1, text));
 }
 
 fn failed(failure: &TaskFailure, reason: &str) -> Progress {
@@ -184,17 +195,6 @@ fn a_long_list_of_hosts_is_kept_whole_and_is_counted_and_deleted_with_its_task()
     assert!(driver.state.tasks.task_bytes() > 5000 * 63);
     driver.state.tasks.forget(TaskId(1));
     assert_eq!(driver.state.tasks.settle_tasks(), 0);
-}
-
-#[test]
-fn a_list_that_older_peers_cannot_store_is_refused_or_mentioned_in_the_reason() {
-    let missed = Progress::Checkpoint(TaskCheckpoint::Missed(long_names(100)));
-    assert_eq!(frozen::as_text(vec![missed], None), None);
-
-    let mut driver = running_playbook(OLD);
-    report(&mut driver, failed(&TaskFailure::FailedOn(long_names(100)), "why"));
-    assert_eq!(failure(&driver), Some(TaskFailure::Other));
-    assert!(driver.task(1).reason.as_ref().unwrap().starts_with("all hosts count as failed"));
 }
 
 #[test]

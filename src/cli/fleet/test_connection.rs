@@ -51,10 +51,7 @@ pub(crate) async fn test(client: &Client, format: Format, args: TestConnectionAr
     }
     let connection = &tested.connection;
     for peer in &connection.not_reconnected {
-        eprintln!(
-            "warning: peer {} may still use an older login: it does not answer, or has to be upgraded",
-            cell(peer)
-        );
+        eprintln!("warning: peer {} may still use an older login: it does not answer", cell(peer));
     }
     if connection.ok {
         return Ok(());

@@ -106,8 +106,7 @@ pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) ->
         checks.retain(|check| args.node.as_ref().is_none_or(|node| check.node == *node));
         Ok::<_, Failure>(names.checked(checks).await)
     };
-    // An older peer does not report the failures of clusters, so an error is ignored.
-    let mut failures = client.cluster_failures().await.unwrap_or_default();
+    let mut failures = client.cluster_failures().await?;
     failures.retain(|failure| {
         args.node.is_none()
             && passes(filter.cluster.as_ref(), &failure.cluster)

@@ -173,7 +173,6 @@ async fn list(client: &Client, format: Format, args: IncidentsArgs) -> Done {
         .with(&[Kind::Trigger], args.trigger.as_ref())
         .with(&[Kind::Cluster], args.cluster.as_ref())
         .with(&[Kind::Node], args.node.as_ref());
-    // Peers before 0.4.0 don't report `kept_since`, so they cause no warning.
     if from.is_some()
         && let Ok(IncidentSummary { kept_since: Some(since), .. }) = incident_summary(client, &filter).await
     {

@@ -19,7 +19,7 @@ use crate::monitoring::alerts;
 use crate::monitoring::{checks, triggers};
 use crate::output::{self, Column, Format, ago, cell, coloured, counted, moment, printable, shortened};
 use crate::plane::status::last_backup;
-use crate::runs::{ListedTask, RUN_COLUMNS, TASK_COLUMNS, with_peers};
+use crate::runs::{ListedTask, RUN_COLUMNS, with_peers};
 
 const RUNS_MAX: usize = 5;
 const EVENTS_MAX: usize = 10;
@@ -62,7 +62,7 @@ pub struct DescribeArgs {
     selection: Selection,
 }
 
-/// A part is `None` if the kind does not have it, the caller may not read it, or the peer is too old to know it.
+/// A part is `None` if the kind does not have it, or the caller may not read it.
 #[derive(Serialize)]
 struct Description {
     object: Value,
@@ -183,7 +183,7 @@ async fn history_of(client: &Client, kind: Kind, name: &Name) -> Result<Option<V
     rscaler_client::host_history(client, name, CHANGES_MAX).await.map(Some)
 }
 
-/// Returns the newest tasks of a host. The text output shows them only if the peer is too old to provide the host's history.
+/// Returns the newest tasks of a host. The text output shows the host's history instead.
 async fn newest_tasks(client: &Client, kind: Kind, name: &Name) -> Result<Option<Vec<ListedTask>>, Error> {
     if kind != Kind::Node {
         return Ok(None);
@@ -299,13 +299,7 @@ fn text(kind: Kind, name: &Name, description: &Description) -> Result<String, Fa
         ("Alerts".to_string(), description.alerts.as_ref().map(|listed| table(listed, alerts::COLUMNS))),
         ("Used by".to_string(), description.used_by.as_deref().map(users)),
         ("Recent runs".to_string(), description.runs.as_ref().map(|runs| table(runs, RUN_COLUMNS))),
-        match &description.history {
-            Some(history) => ("History".to_string(), Some(table(history, CHANGE_COLUMNS))),
-            None => (
-                "Recent tasks".to_string(),
-                description.tasks.as_ref().map(|tasks| table(tasks, TASK_COLUMNS)),
-            ),
-        },
+        ("History".to_string(), description.history.as_ref().map(|history| table(history, CHANGE_COLUMNS))),
         ("Recent events".to_string(), event_rows(description).map(|rows| table(&rows, EVENT_COLUMNS))),
     ];
     let sections = sections.into_iter().filter_map(|(title, lines)| Some(section(&title, &lines?)));
@@ -329,26 +323,20 @@ fn state_lines(kind: Kind, state: &State, description: &Description) -> Vec<Stri
 /// The events and the firings, newest first.
 fn event_rows(description: &Description) -> Option<Vec<EventRow>> {
     let events = description.events.as_ref()?.iter().filter(|event| !is_in_history(description, event));
-    let events =
-        events.map(|event| event_row(event.id, &event.at, &event.actor, &event.text, &event.message));
+    let events = events.map(|event| event_row(event.id, &event.at, &event.actor, &event.text));
     let firings = description
         .firings
         .iter()
         .flatten()
-        .map(|firing| event_row(firing.id, &firing.at, "system", &firing.text, &firing.message));
+        .map(|firing| event_row(firing.id, &firing.at, "system", &firing.text));
     let mut rows: Vec<EventRow> = events.chain(firings).collect();
     rows.sort_by_key(|row| Reverse(row.id));
     rows.dedup_by_key(|row| row.id);
     Some(rows)
 }
 
-fn event_row(id: u64, at: &Time, by: &str, text: &str, message: &str) -> EventRow {
-    EventRow {
-        id,
-        age: ago(at),
-        by: by.to_string(),
-        message: output::text_or_message(text, message).to_string(),
-    }
+fn event_row(id: u64, at: &Time, by: &str, text: &str) -> EventRow {
+    EventRow { id, age: ago(at), by: by.to_string(), message: text.to_string() }
 }
 
 /// Returns whether the host's history already shows this event. The history includes the events of the host's runs, and the changes that

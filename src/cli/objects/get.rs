@@ -264,9 +264,6 @@ async fn get_kinds(client: &Client, format: Format, args: &GetArgs) -> Done {
     for kind in args.kind.kinds.iter().copied() {
         match args.list.selection.try_list(client, kind).await {
             Ok(items) => lists.extend(items.map(|items| (kind, items))),
-            // If the peer is too old to know a kind, it has no objects of that kind.
-            Err(Error::Problem(problem))
-                if problem.status == 404 && kind.info().level > rscaler_model::level::FIRST => {}
             Err(Error::Problem(problem)) if problem.status == 403 && kind.is_of_access() => {
                 eprintln!("left out: {}, which you may not read", kind.plural());
             }

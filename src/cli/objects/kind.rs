@@ -246,13 +246,9 @@ fn releases(host: &Value) -> String {
     cell(&(!all.is_empty()).then(|| Vec::from_iter(all.iter().map(crate::fleet::cordon::release))))
 }
 
-/// Joins the titles of a job's steps. Peers before 0.4.0 send no titles, so the names of the actions are used then.
+/// Joins the titles of a job's steps.
 fn step_titles(job: &Value) -> String {
-    let titles: Vec<String> =
-        match job["status"]["step_titles"].as_array().filter(|titles| !titles.is_empty()) {
-            Some(titles) => titles.iter().map(cell).collect(),
-            None => job["steps"].as_array().into_iter().flatten().map(|step| field(step, "action")).collect(),
-        };
+    let titles = Vec::from_iter(job["status"]["step_titles"].as_array().into_iter().flatten().map(cell));
     titles.join(" > ")
 }
 

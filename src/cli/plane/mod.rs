@@ -2,7 +2,6 @@
 
 pub(crate) mod api;
 mod drain;
-pub mod issues;
 pub mod peers;
 pub(crate) mod settings;
 pub mod status;

@@ -1,11 +1,10 @@
 //! `status`: the state of the control plane, on one screen.
 
-use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter};
+use rscaler_client::{CheckFilter, Client, EventFilter, RunFilter};
 use rscaler_types::{
-    BackupStatus, Counts, DiagnosisStatus, Event, EventType, Issue, Kind, Peer, PeerRole, Standing,
-    Steadiness, TriggerState, Usage,
+    BackupStatus, Counts, DiagnosisStatus, Event, EventType, Issue, Peer, PeerRole, Standing, Steadiness,
+    TriggerState, Usage,
 };
-use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::peers;
@@ -34,24 +33,8 @@ pub(crate) async fn show(at: &Where, format: Format) -> Done {
     check_leader(&peers).and(shown)
 }
 
-/// Returns the numbers of clusters and hosts. If an older peer lacks the endpoint, they are counted here, because this command is needed
-/// most during an upgrade.
-async fn counts(client: &Client) -> Result<Counts, Error> {
-    match client.counts().await {
-        Err(Error::Problem(problem)) if problem.status == 404 => Ok(Counts {
-            clusters: count(client, Kind::Cluster).await?,
-            nodes: count(client, Kind::Node).await?,
-        }),
-        counts => counts,
-    }
-}
-
-async fn count(client: &Client, kind: Kind) -> Result<usize, Error> {
-    client.list::<IgnoredAny>(kind, None, ITEMS_MAX).await.map(|objects| objects.len())
-}
-
 async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -> Done {
-    let Counts { clusters, nodes } = counts(client).await?;
+    let Counts { clusters, nodes } = client.counts().await?;
     let events = notable_events(client.events(&EventFilter::default(), EVENTS_READ).await?);
     let failing = CheckFilter { failing: true, ..CheckFilter::default() };
     // These two requests run concurrently, because they take the longest in a large fleet.
@@ -61,12 +44,12 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let running = RunFilter { state: Some("running".to_string()), ..RunFilter::default() };
     let running = client.runs(&running, RUNNING_MAX).await?;
     let usage = client.usage().await?;
-    // Errors are ignored here: an older peer lacks these endpoints, and the rest is still worth showing.
+    // Errors are ignored here: the caller may lack a right, and the rest is still worth showing.
     let steadiness = client.steadiness().await.ok();
     let samples = samples.ok();
     let issues = client.delivery_issues().await.ok();
     let backups = client.backup_status().await.ok();
-    let list = super::issues::read(client).await.unwrap_or_default();
+    let list = client.issues().await.unwrap_or_default();
     let list: Vec<Issue> =
         list.into_iter().filter(|issue| issue.status >= DiagnosisStatus::Warning).collect();
     let incidents = client.incidents(&json!({})).await.unwrap_or_default();

@@ -4,6 +4,7 @@ use rscaler_types::{Name, Rollout, Run, Task, When};
 
 use super::hosts;
 use super::verdict::reason_of_run;
+use crate::output::cell;
 
 /// Remembers which headings have been printed.
 #[derive(Default)]
@@ -35,7 +36,7 @@ impl Headings {
             None => {}
         }
         if run.steps.len() > 1 {
-            let what = super::title(&first.title, &first.action, &first.summary);
+            let what = cell(&first.title);
             lines.push(format!("step {} of {}{once}: {what}", first.step + 1, run.steps.len()));
         }
         Some(lines).filter(|lines| !lines.is_empty())

@@ -277,10 +277,10 @@ pub(crate) struct ListedTask {
     peer: String,
 }
 
-pub(crate) const TASK_COLUMNS: &[Column<ListedTask>] = &[
+const TASK_COLUMNS: &[Column<ListedTask>] = &[
     ("task", |listed| cell(&listed.task.id)),
     ("run", |listed| cell(&listed.task.run)),
-    ("action", |listed| title(&listed.task.title, &listed.task.action, &listed.task.summary)),
+    ("action", |listed| cell(&listed.task.title)),
     ("host", |listed| cell(&listed.task.node)),
     ("state", |listed| state(&listed.task.state)),
     ("peer", |listed| listed.peer.clone()),
@@ -359,17 +359,8 @@ fn cause(cause: &Cause) -> String {
     }
 }
 
-/// The title of a step or a task. Peers before 0.4.0 send only its action and its summary.
-fn title(title: &str, action: &Option<Name>, summary: &str) -> String {
-    if !title.is_empty() {
-        return cell(title);
-    }
-    action.as_ref().map_or_else(|| cell(summary), Name::to_string)
-}
-
 fn steps(run: &Run) -> String {
-    let steps: Vec<String> =
-        run.steps.iter().map(|step| title(&step.title, &step.action, &step.summary)).collect();
+    let steps: Vec<String> = run.steps.iter().map(|step| cell(&step.title)).collect();
     steps.join(" > ")
 }
 
@@ -603,11 +594,7 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             } else {
                 client.reject_step(id, run.current).await.map(|_| "rejected")?
             };
-            eprintln!(
-                "step {} of run {id}, {}, is {did}",
-                run.current + 1,
-                title(&step.title, &step.action, &step.summary)
-            );
+            eprintln!("step {} of run {id}, {}, is {did}", run.current + 1, cell(&step.title));
             Ok(())
         }
         RunsCommand::Retry { id, failed, with, waiting } => {

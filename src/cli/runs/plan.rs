@@ -12,7 +12,7 @@ pub(super) fn lines(plan: &JobPlan, request: &JobRequest) -> Vec<String> {
     let batched = widest_batch_step(plan).map_or(0, |step| step.count);
     for (step, index) in plan.steps.iter().zip(0..) {
         let summary = printable(&step.summary);
-        let title = super::title(&step.title, &step.action, &step.summary);
+        let title = cell(&step.title);
         let is_first_line = step.action.is_none() && summary.starts_with(title.trim_end_matches('…'));
         let what = if is_first_line { summary } else { format!("{title} ({summary})") };
         lines.push(format!("step {}{}: {what}", index + 1, batch_position(&plan.batch_steps, index)));

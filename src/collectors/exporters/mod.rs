@@ -26,7 +26,6 @@ use super::forward::forward;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, ReadResult};
 use super::ssh::{Reader, Visit};
-use crate::versioned;
 
 /// The metrics that describe the reading itself. If an exporter has metrics with these names, they are dropped.
 const REPORT: [&str; 4] =
@@ -157,8 +156,9 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
         forward(reader, place, job, tick, read);
     }
     let completeness = Completeness::of(job, tick, read);
+    // Only the warning of a labelled counter always means that series are missing.
+    read.is_incomplete |= job.definition.is_labelled();
     let (ended, raw_since) = handle.read(|state| {
-        read.is_incomplete = versioned::is_incomplete(state, &job.definition, read);
         let measured = read.result.iter_mut().flatten().chain(&mut read.report);
         (
             find_series(state, job, (place, tick), measured, |id| completeness.shows_end_of(state, id)),

@@ -8,6 +8,7 @@ use rscaler_decide::hold::{advance_result, paused_since, resume};
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, NAME};
 use rscaler_model::{Alert, ClusterSelector, Expression, Kind, Name, Phase, Subject, Timestamp, Trigger};
+use rscaler_planners::issues::signals;
 use rscaler_querier::Querier;
 use rscaler_querier::attribution::{Evaluated, Location, attribute};
 use rscaler_rules::{Context, Rule, Series};
@@ -17,9 +18,8 @@ use rscaler_state::{ActiveAlert, State};
 
 use super::error::RuleError;
 use super::series::{ALERTS, AT_ONCE};
-use super::unmeasured::TriggerEvaluation;
+use super::unmeasured::{TriggerEvaluation, mark_unmeasured};
 use crate::schedule::hash;
-use crate::versioned;
 
 /// A trigger with up to this many alerts reports each change of their values.
 const FEW_MAX: usize = 100;
@@ -57,7 +57,7 @@ pub(super) fn compare(
     let mut changes = AlertChanges::default();
     let mut active = Vec::new();
     let inputs = rule.inputs();
-    let signal = handle.read(|state| versioned::signal(state, &inputs));
+    let signal = handle.read(|state| signals::of(&inputs, |name| state.counter(name)));
     let definition = rule.definition();
     let evaluated = Evaluated {
         expr: definition.expr.clone(),
@@ -118,7 +118,7 @@ pub(super) fn compare(
         let phase = if gap.is_some() || returned.contains(id) { *before } else { advance(*before, false) };
         changes.absent.extend((phase != *before).then_some(*id));
         if let Some(gap) = gap
-            && let Some(marked) = handle.read(|state| versioned::mark_unmeasured(state, alert, gap))
+            && let Some(marked) = mark_unmeasured(alert, gap)
         {
             changes.present.push((*id, Arc::new(marked)));
         }

@@ -22,7 +22,6 @@ use super::error::RuleError;
 use super::series::{self, ALERTS, Rows};
 use crate::clusters::{Pace, SUBMIT_TIMEOUT, store};
 use crate::evaluation::{NotEvaluated, QueryPermits};
-use crate::versioned;
 
 /// Limit (Triggers): The number of results of one recording rule. An expression with more results fails.
 const RECORDED_MAX: usize = 100_000;
@@ -140,7 +139,7 @@ impl Member {
                 )
             }
         };
-        let partial = results.partial.map(|why| handle.read(|state| versioned::partial_health(state, why)));
+        let partial = results.partial.map(RuleHealth::Partial);
         Ok(Outcome {
             health: results.unmatched.map(RuleHealth::Unmatched).or(partial).unwrap_or(RuleHealth::Ok),
             changes,

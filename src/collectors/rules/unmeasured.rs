@@ -16,36 +16,34 @@ use rscaler_querier::measured::Vanished;
 use rscaler_rules::Rule;
 use rscaler_state::{ActiveAlert, State};
 
-use crate::versioned;
-
 /// Failed readings pause a trigger's `for` for this long, or for the length of `for` if that is longer.
 const PAUSE_MAX: Duration = Duration::from_secs(900);
 const METRIC_BYTES_MAX: usize = 128;
 
 /// Describes an alert that has no result, and stays active because its series was not measured.
-pub(crate) struct Unmeasured {
+pub(super) struct Unmeasured {
     /// When the alert's series was last measured.
-    pub(crate) since: Timestamp,
+    since: Timestamp,
     /// The value for [`Alert::missing`].
-    pub(crate) missing: Option<String>,
+    missing: Option<String>,
 }
 
 /// The times from which an evaluation derives when an alert last had a result.
-pub(crate) struct EvaluationTimes {
+struct EvaluationTimes {
     now: Timestamp,
     interval: Duration,
     hold: Duration,
     previous: Option<Timestamp>,
-    pub(crate) edited: Timestamp,
+    edited: Timestamp,
     /// Whether this is the first evaluation since the trigger was edited.
-    pub(crate) is_first: bool,
+    is_first: bool,
 }
 
 /// When an alert last had a result.
-pub(crate) struct LastSeen {
-    pub(crate) at: Timestamp,
+struct LastSeen {
+    at: Timestamp,
     /// Whether an edit of the trigger may have left the alert without its series.
-    pub(crate) may_be_lost: bool,
+    may_be_lost: bool,
 }
 
 /// One evaluation of a trigger.
@@ -80,10 +78,10 @@ impl TriggerEvaluation<'_> {
                 is_first: !state.has_evaluated(self.name),
             };
             candidates.retain(|(_, active)| {
-                self.is_still_watched(state, active) && versioned::may_stay_unmeasured(state, active, &times)
+                self.is_still_watched(state, active) && may_stay_unmeasured(active, &times)
             });
             let seen: Vec<LastSeen> =
-                candidates.iter().map(|(_, active)| versioned::last_seen(state, active, &times)).collect();
+                candidates.iter().map(|(_, active)| last_seen(active, &times)).collect();
             (times, seen)
         });
         let inputs = self.rule.inputs();
@@ -191,7 +189,7 @@ fn describe(series: &Labels, alert: &Alert) -> Option<String> {
 
 /// Returns whether an alert may stay active without a measurement. A firing alert waits for a reading without a time limit. A pending
 /// alert starts over after a long pause.
-pub(crate) fn may_stay_unmeasured(_: &State, active: &ActiveAlert, times: &EvaluationTimes) -> bool {
+fn may_stay_unmeasured(active: &ActiveAlert, times: &EvaluationTimes) -> bool {
     active.alert.unmeasured_since.is_none_or(|since| survives_gap(active.phase, since, times))
 }
 
@@ -199,7 +197,7 @@ fn survives_gap(phase: Phase, since: Timestamp, times: &EvaluationTimes) -> bool
     phase.is_active() || times.now.since(since) <= times.hold.max(PAUSE_MAX)
 }
 
-pub(crate) fn last_seen(_: &State, active: &ActiveAlert, times: &EvaluationTimes) -> LastSeen {
+fn last_seen(active: &ActiveAlert, times: &EvaluationTimes) -> LastSeen {
     let at = match active.phase {
         Phase::Recovering { from, .. } => from - times.interval,
         _ => active.alert.unmeasured_since.or(times.previous).or(active.phase.since()).unwrap_or(times.now),
@@ -209,7 +207,7 @@ pub(crate) fn last_seen(_: &State, active: &ActiveAlert, times: &EvaluationTimes
 }
 
 /// Returns a copy of the alert that is marked as not measured. Returns `None` if the alert already has that mark.
-pub(crate) fn mark_unmeasured(_: &State, alert: &Alert, gap: &Unmeasured) -> Option<Alert> {
+pub(super) fn mark_unmeasured(alert: &Alert, gap: &Unmeasured) -> Option<Alert> {
     if alert.unmeasured_since == Some(gap.since) && alert.missing == gap.missing {
         return None;
     }

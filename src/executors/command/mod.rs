@@ -154,7 +154,7 @@ impl CommandExecutor {
             resolve::give_input(&mut request, input);
         }
         let history = History::new(&work.task, &work.action);
-        let result = PendingResult::of(&self.handle, work, &history);
+        let result = PendingResult::of(work, &history);
         request.hold = result.as_ref().map(|result| result.hold.clone());
         Ok(ScriptAttempt {
             executor: self,
@@ -203,7 +203,7 @@ impl Drop for Followed<'_> {
         let is_resumed = executor.handle.read(|state| {
             let has_session =
                 work.task.executor.is_some_and(|ours| state.has_session(ours.peer, ours.session));
-            state.outlasts_stalls() && (!has_session || work.permit.is_over())
+            !has_session || work.permit.is_over()
         });
         if is_resumed {
             self.running.detach();

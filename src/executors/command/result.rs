@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use rscaler_command::{Ending, EndingResult};
-use rscaler_handle::Handle;
-use rscaler_model::{Parameter, ScriptOptions, Stream, TaskFile, level, secrets};
+use rscaler_model::{Parameter, ScriptOptions, Stream, TaskFile, secrets};
 use rscaler_ssh::exec::{Held, Hold, OutputPiece};
 use rscaler_ssh::{Connection, Error, Urgency};
 use rscaler_state::{RESULT_BYTES_MAX, RESULT_FILE, result_text};
@@ -54,15 +53,13 @@ pub(super) struct PendingResult {
 }
 
 impl PendingResult {
-    /// `None` if the action has no result, or if older peers take it from the task's output.
-    pub(super) fn of(handle: &Handle, work: &Work, history: &History) -> Option<PendingResult> {
+    /// `None` if the action has no result.
+    pub(super) fn of(work: &Work, history: &History) -> Option<PendingResult> {
         let token = history.token().to_string();
         let hold = if work.action.script.has_secret_result {
             // One byte more than the limit is kept, to detect a result that is too long.
             Hold { token, bytes_max: RESULT_BYTES_MAX + 1, is_copy: false }
-        } else if work.action.result.is_some()
-            && handle.read(|state| state.level_in_log() >= level::KEPT_RESULTS)
-        {
+        } else if work.action.result.is_some() {
             Hold { token, bytes_max: COPY_BYTES_MAX, is_copy: true }
         } else {
             return None;

@@ -29,7 +29,6 @@ use parking_lot::Mutex;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_handle::Handle;
 use rscaler_model::{FabricAction, RunId};
-use rscaler_state::State;
 use serde_json::json;
 use tokio::sync::OnceCell;
 
@@ -108,8 +107,7 @@ impl FabricExecutor {
         let ended =
             Job { script, request, step: &step, targets: &targets, pool: &self.pool }.run(work).await?;
         // A health check is about the node, so it has to run in the node's own task.
-        let may_follow = work.action.spread.health.is_none() && self.handle.read(State::lets_tasks_follow);
-        if ended.result == EndingResult::Follows && !may_follow {
+        if ended.result == EndingResult::Follows && work.action.spread.health.is_some() {
             let first = step.first.map(|first| first.to_string()).unwrap_or_default();
             let warning = format!("the script runs for all hosts in the task of {first}: see its result");
             return Ok(ending(EndingResult::Succeeded, Some(0), warning));

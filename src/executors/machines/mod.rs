@@ -38,8 +38,6 @@ struct Job {
     /// The machine and its additional facts, as they were when the attempt began.
     machine: Arc<Machine>,
     facts: Arc<MachineFacts>,
-    /// Whether all peers can read the reports that update `facts`.
-    keeps_facts: bool,
     provider: Arc<dyn Provider>,
     /// The last reported reason why the machine waits.
     waiting: Mutex<Option<String>>,
@@ -60,9 +58,9 @@ impl MachineExecutor {
         // Read the latest state, because an earlier part of the run may have ended on another peer a moment ago.
         self.handle.linearize().await?;
         let node = work.task.node.clone().context("the task has no host")?;
-        let (machine, facts, keeps_facts) = self.handle.read(|state| {
+        let (machine, facts) = self.handle.read(|state| {
             let facts = state.machine_facts(&node).cloned().unwrap_or_default();
-            (state.machine(&node).cloned(), facts, state.keeps_machine_facts())
+            (state.machine(&node).cloned(), facts)
         });
         let machine = machine.with_context(|| format!("host `{node}` has no machine any more"))?;
         if machine.run != Some(work.task.run) {
@@ -70,7 +68,7 @@ impl MachineExecutor {
         }
         let provider = self.providers.of(&machine.source).await.map_err(|error| anyhow!(error))?;
         let waiting = Mutex::new(facts.waiting.as_ref().map(|waiting| waiting.reason.clone()));
-        Ok(Job { node, machine, facts, keeps_facts, provider, waiting })
+        Ok(Job { node, machine, facts, provider, waiting })
     }
 }
 

@@ -56,11 +56,8 @@ impl MachineExecutor {
         Ok(launched)
     }
 
-    /// Returns the number of zones over which the profile's machines are spread. Without stored choices, an order can't change its zone.
+    /// Returns the number of zones over which the profile's machines are spread.
     fn zone_count(&self, job: &Job, zones: &BTreeMap<String, String>) -> usize {
-        if !job.keeps_facts {
-            return 0;
-        }
         self.handle.read(|state| {
             let profile = state.profile_of(&job.machine);
             let subnets = profile.into_iter().flat_map(|profile| &profile.subnets);
@@ -86,16 +83,10 @@ impl MachineExecutor {
             return Ok(order);
         }
         let token = format!("{:032x}", rand::random::<u128>());
-        let stored = if job.keeps_facts {
-            MachineReport::Ordering {
-                token,
-                zones: zones.clone(),
-                missed: missed.as_ref().map(|(miss, _)| *miss),
-            }
-        } else {
-            MachineReport::Requested {
-                token: before.as_ref().map_or(token, |(order, _)| next_token(&order.token)),
-            }
+        let stored = MachineReport::Ordering {
+            token,
+            zones: zones.clone(),
+            missed: missed.as_ref().map(|(miss, _)| *miss),
         };
         report(work, stored).await?;
         let (order, round) = self.stored_order(job, work).await?.context("its order was not stored")?;
@@ -165,8 +156,8 @@ async fn launch(
     job.ask(work, "start a machine", send).await
 }
 
-/// The choice of an order as releases before feature level 5 derive it, and its round. Peers of such a release may continue
-/// this one's orders during an upgrade, and the other way round.
+/// The choice of an order as releases before feature level 5 derive it, and its round. An order of such a release may still be open after
+/// the upgrade.
 ///
 /// All types are tried in one subnet, then in the next; `run` decides on the first subnet. The token `web-7` stands for the
 /// first pair, `web-7+1` for the second, and so on.
@@ -176,7 +167,7 @@ fn choice_of_token(
     token: &str,
     run: u64,
 ) -> (MachineChoice, u32) {
-    let (_, tried) = split(token);
+    let tried: usize = token.rsplit_once('+').and_then(|(_, tried)| tried.parse().ok()).unwrap_or(0);
     let types = all_types.len().max(1);
     let subnets = all_subnets.len().max(1);
     let pair = tried % (types * subnets);
@@ -189,17 +180,6 @@ fn choice_of_token(
     (choice, u32::try_from(tried / (types * subnets)).unwrap_or(u32::MAX))
 }
 
-fn next_token(token: &str) -> String {
-    let (first, tried) = split(token);
-    format!("{first}+{}", tried.saturating_add(1))
-}
-
-/// The token of the first pair, and how many pairs were tried.
-fn split(token: &str) -> (&str, usize) {
-    let parts = token.rsplit_once('+').and_then(|(first, tried)| Some((first, tried.parse().ok()?)));
-    parts.unwrap_or((token, 0))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -208,14 +188,15 @@ mod tests {
     fn a_token_of_an_earlier_release_means_what_it_meant_there() {
         let types = ["small", "large"].map(String::from);
         let subnets = ["a", "b"].map(String::from);
-        let mut token = "web-7".to_string();
-        for (expected, round) in
-            [("small in b", 0), ("large in b", 0), ("small in a", 0), ("large in a", 0), ("small in b", 1)]
-        {
-            let (choice, its_round) = choice_of_token(&types, &subnets, &token, 3);
+        for (token, expected, round) in [
+            ("web-7", "small in b", 0),
+            ("web-7+1", "large in b", 0),
+            ("web-7+2", "small in a", 0),
+            ("web-7+3", "large in a", 0),
+            ("web-7+4", "small in b", 1),
+        ] {
+            let (choice, its_round) = choice_of_token(&types, &subnets, token, 3);
             assert_eq!((choice.to_string().as_str(), its_round), (expected, round), "{token}");
-            token = next_token(&token);
         }
-        assert_eq!(token, "web-7+5");
     }
 }

@@ -86,7 +86,7 @@ impl Job {
     async fn set_waiting(&self, work: &Work, reason: Option<&str>) -> bool {
         let reason = reason.map(str::to_string);
         let before = std::mem::replace(&mut *self.waiting.lock(), reason.clone());
-        if before != reason && self.keeps_facts {
+        if before != reason {
             // An error is ignored. If the task no longer belongs to this attempt, the next required report fails and ends the attempt.
             let _ = report(work, MachineReport::Waits(reason.clone())).await;
         }

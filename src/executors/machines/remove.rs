@@ -43,7 +43,7 @@ impl MachineExecutor {
         let Some(instance) = &job.machine.instance else { return Ok(()) };
         // A protected machine stays in service. Otherwise it would leave its load balancers, and then run for ever without requests. If
         // its removal is repeated, it may have left them already, and then it can't stay in service.
-        let may_stay = job.keeps_facts && job.machine.failures == 0 && !job.facts.never_served;
+        let may_stay = job.machine.failures == 0 && !job.facts.never_served;
         if may_stay && job.provider.is_protected(instance).await {
             report(work, MachineReport::Protected).await?;
             bail!(

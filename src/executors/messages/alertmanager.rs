@@ -140,9 +140,8 @@ fn whole(message: &Message) -> Posted<'_> {
     let times = match (message.status, message.occasion) {
         ("recovered", _) => Times::Over(message.alert.since.to_jiff(), at),
         (_, "heartbeat") => Times::Open(None),
-        ("firing", occasion) if occasion != "step" && message.alert.is_sent_again => Times::Open(None),
-        ("firing", occasion) if occasion != "step" => lasting(at, 365 * 24),
-        _ => lasting(at, 1),
+        ("firing", occasion) if occasion != "step" => Times::Open(None),
+        _ => Times::Between(at, at.saturating_add(SignedDuration::from_hours(1)).unwrap_or(at)),
     };
     let mut labels = valid(message.alert.external_labels.iter().chain(&message.alert.labels));
     labels.extend(own_labels(message));
@@ -153,10 +152,6 @@ fn whole(message: &Message) -> Posted<'_> {
         annotations: annotations.map(|(name, text)| (name.to_string(), text.clone())).into(),
         times,
     }
-}
-
-fn lasting(at: Timestamp, hours: i64) -> Times {
-    Times::Between(at, at.saturating_add(SignedDuration::from_hours(hours)).unwrap_or(at))
 }
 
 fn own_labels(message: &Message) -> Labels {

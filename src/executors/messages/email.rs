@@ -55,8 +55,7 @@ impl MessageExecutor {
         if answer.is_none() && earlier.is_none() {
             return Err(if later.is_empty() { Refusal::Permanent(why) } else { Refusal::Temporary(why) });
         }
-        // This needs all peers to track deliveries, because an older peer would send the mail to all recipients again.
-        if !later.is_empty() && self.0.read(|state| state.tracks_deliveries()) {
+        if !later.is_empty() {
             let checkpoint = Undelivered { later, never }.checkpoint(all);
             if earlier != Some(&checkpoint) {
                 work.reports.reached(checkpoint).await;

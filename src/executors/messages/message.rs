@@ -83,8 +83,6 @@ pub(super) struct AlertFacts {
     pub(super) since: Time,
     /// The labels that Alertmanagers get. They are the same for all messages of an incident.
     pub(super) labels: BTreeMap<String, String>,
-    /// Whether the alert is resent to Alertmanagers while it lasts. This is false until all peers are upgraded.
-    pub(super) is_sent_again: bool,
     /// Whether its trigger has an expression, or is built in.
     pub(super) is_of_expression: bool,
     /// For an Alertmanager: all alerts of the trigger, also those that the message does not list.
@@ -336,10 +334,9 @@ impl Message {
                 .unwrap_or_default(),
         };
         let since = notification.incident.into();
-        let is_sent_again = state.tracks_deliveries();
         let is_of_expression = *kind == Kind::Trigger
             && state.trigger(name).is_some_and(|trigger| trigger.expression().is_some());
-        self.alert = AlertFacts { since, labels, is_sent_again, is_of_expression, ..AlertFacts::default() };
+        self.alert = AlertFacts { since, labels, is_of_expression, ..AlertFacts::default() };
         self.severity = self.highest_severity();
         self.firing = hosts_of(&notification.firing);
         self.recovered = hosts_of(&notification.recovered);

@@ -61,8 +61,6 @@ impl MessageExecutor {
 
     fn refused(&self, refusal: Refusal, work: &Work) -> Ending {
         let result = match &refusal {
-            // The result is `Failed` until all peers are upgraded, because older peers could not read the other results.
-            _ if !self.0.read(|state| state.tracks_deliveries()) => EndingResult::Failed,
             Refusal::Temporary(_) => EndingResult::Failed,
             Refusal::Permanent(_) => EndingResult::Refused,
             Refusal::Busy(_, pause) => EndingResult::Postponed { seconds: pause.as_secs_f64().ceil() as u32 },

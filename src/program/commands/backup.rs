@@ -109,7 +109,7 @@ pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
         to_file(&client, &args).await?
     }
     if !args.stale {
-        // Ignore an error here, because the backup is still good. The request fails with a peer of an earlier release.
+        // Ignore an error here, because the backup is still good.
         let _ = tokio::time::timeout(REPORT_TIMEOUT, client.backup_written()).await;
     }
     let status = tokio::time::timeout(REPORT_TIMEOUT, client.backup_status()).await;

@@ -71,14 +71,8 @@ pub(crate) async fn run(at: &Where, format: Format, command: RecoveryKeyCommand)
 /// Makes a key, and gives the peers its public half.
 pub(super) async fn create(client: &Client, replace: bool) -> Result<Identity, Failure> {
     let key = Identity::generate().map_err(|error| Failure::Failed(error.to_string()))?;
-    match client.set_recovery_key(&NewRecoveryKey { public_key: key.recipient().to_string(), replace }).await
-    {
-        Ok(()) => Ok(key),
-        Err(error) if error.status() == Some(404) => Err(Failure::Failed(
-            "this peer's release knows no recovery key: upgrade all peers first".to_string(),
-        )),
-        Err(error) => Err(error.into()),
-    }
+    client.set_recovery_key(&NewRecoveryKey { public_key: key.recipient().to_string(), replace }).await?;
+    Ok(key)
 }
 
 /// Confirms to the peers that a person has the key in `file`.

@@ -98,7 +98,7 @@ async fn limit_samples(handle: &Handle, data_dir: &Path) -> anyhow::Result<()> {
     let command = handle.read(|state| {
         let mut settings = state.settings().clone();
         settings.keep_bytes = Some((half / unit).max(1) * unit);
-        state.settings_command(settings, state.settings_version())
+        Command::PutSettings { settings: Box::new(settings), version: Some(state.settings_version()) }
     });
     handle.submit(Actor::System, command).await.context("cannot set `keep_bytes`")?;
     Ok(())

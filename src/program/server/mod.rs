@@ -7,6 +7,7 @@ pub(crate) mod admin_token;
 mod api;
 mod backups;
 mod first_admin;
+mod gate;
 pub(crate) mod leadership;
 mod node_access;
 pub(crate) mod open_files;

@@ -23,7 +23,7 @@ use super::reload::Reloader;
 use super::rivals::{self, Rivals};
 use super::room::{self, Room};
 use super::shutdown::Signals;
-use super::{ControlPlane, Parts, admin_token, first_admin, systemd};
+use super::{ControlPlane, Failure, Parts, admin_token, first_admin, gate, systemd};
 use crate::config::{Config, Peers, Start};
 use crate::diagnosis::DiskTrend;
 use crate::steadiness::Observer;
@@ -103,24 +103,35 @@ async fn run_once(
         Some(declaration) => rivals::watch(declaration, peer.identity().clone(), handle.clone(), finder),
         None => pending().boxed(),
     };
-    if let Some(peers) = &config.peers {
+    if config.peers.is_some() {
         name_restored_peer(&mut peer, &config.name).await;
-        let waiting = first_admin::wait(&handle, &config, peers.addrs.len(), &status);
-        tokio::select! {
-            biased;
-            () = answer_while_starting(api.listener(), api.tls(), &status, waiting) => {}
-            why = failed(&peer) => anyhow::bail!(why),
-            why = &mut giving_way => {
-                warn!("{why}");
-                peer.shutdown(Duration::ZERO).await;
-                anyhow::bail!(why);
-            }
-            () = asked_to_stop(signals.as_mut()) => {
-                peer.shutdown(Duration::ZERO).await;
-                return Ok(());
-            }
+    }
+    let mut signals = signals.map_or_else(Signals::new, Ok)?;
+    let stopped = peer.stopped();
+    let waiting = async {
+        gate::wait(&handle, &status).await;
+        if let Some(peers) = &config.peers {
+            first_admin::wait(&handle, &config, peers.addrs.len(), &status).await;
         }
-    } else if peer.identity().origin == Origin::Bootstrap && first_admin::is_missing(&handle) {
+    };
+    tokio::select! {
+        biased;
+        () = answer_while_starting(api.listener(), api.tls(), &status, waiting) => {}
+        why = failed(&peer) => return Err(failure(&stopped, Failure(why))),
+        why = &mut giving_way => {
+            warn!("{why}");
+            peer.shutdown(Duration::ZERO).await;
+            anyhow::bail!(why);
+        }
+        () = asked_to_stop(Some(&mut signals)) => {
+            peer.shutdown(Duration::ZERO).await;
+            return Ok(());
+        }
+    }
+    if config.peers.is_none()
+        && peer.identity().origin == Origin::Bootstrap
+        && first_admin::is_missing(&handle)
+    {
         first_admin::create(&handle, &config).await?;
     }
     info!(peer = %peer.identity().peer, name = peer.identity().name, api = api.url(), addr = peer.addr(), "running");
@@ -128,7 +139,6 @@ async fn run_once(
         let minutes = left.as_secs() / 60;
         warn!(minutes, "a lowered limit will soon delete samples or events: see `rscaler settings show`");
     }
-    let stopped = peer.stopped();
     let metrics = Arc::new(Metrics::default());
     let disk = DiskTrend::default();
     let options = config.server_options(api.url(), disk.clone(), rivals);
@@ -154,10 +164,14 @@ async fn run_once(
         observer,
         loops,
     };
-    let ended = super::run(parts, options, signals.map_or_else(Signals::new, Ok)?).await;
+    super::run(parts, options, signals).await.map_err(|why| failure(&stopped, why))
+}
+
+/// Tells a full disk apart from other failures, because the peer then waits for space.
+fn failure(stopped: &watch::Receiver<Option<Stopped>>, why: Failure) -> anyhow::Error {
     match &*stopped.borrow() {
-        Some(Stopped::DiskFull(why)) if ended.is_err() => Err(DiskFull(why.clone()).into()),
-        _ => Ok(ended?),
+        Some(Stopped::DiskFull(why)) => DiskFull(why.clone()).into(),
+        _ => why.into(),
     }
 }
 

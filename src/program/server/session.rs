@@ -104,16 +104,13 @@ impl Session {
         let mut valid_until = self.keeper.now();
         while let End::Lapsed(why) = self.hold(session, &mut valid_until, drain, stop).await {
             self.keeper.suspend();
-            let mut opened = None;
-            if self.handle.read(|state| state.outlasts_stalls()) {
-                warn!(session, why, "the lease has run out: nothing new begins until it is renewed");
-                opened = tokio::select! {
-                    biased;
-                    () = stop.cancelled() => break,
-                    opened = self.open(boot) => opened,
-                    () = self.give_up(valid_until) => None,
-                };
-            }
+            warn!(session, why, "the lease has run out: nothing new begins until it is renewed");
+            let opened = tokio::select! {
+                biased;
+                () = stop.cancelled() => break,
+                opened = self.open(boot) => opened,
+                () = self.give_up(valid_until) => None,
+            };
             if opened != Some(session) {
                 self.keeper.lapse();
                 warn!(session, why, "the session is over, all work under it stops");

@@ -38,7 +38,7 @@ const SETTLING_MS: i64 = 5000;
 #[derive(Debug, Default)]
 pub(super) struct PeerHistory {
     pub name: String,
-    /// The peer's newest record. Peers of older versions have none.
+    /// The peer's newest record.
     pub record: Option<Record>,
     /// Whether the peer failed to answer the last request for its record.
     pub is_silent: bool,

@@ -16,7 +16,6 @@ use std::time::Duration;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
-use rscaler_model::level;
 use rscaler_model::{Event, EventId, EventKind, PeerId, Timestamp};
 use rscaler_replication::engine::store::wal::SyncTimes;
 use rscaler_types::{PeerQuestion, Steadiness, Subject, Time};
@@ -109,23 +108,16 @@ impl Observer {
     }
 
     async fn gather_records(&self, peers: &mut Peers) {
-        // An older peer keeps no record, so it does not count as silent while it has a session.
-        let members: Vec<(PeerId, String, bool)> = self.handle.read(|state| {
-            let mut members = Vec::new();
-            for (id, peer) in state.peers() {
-                let keeps_no_record = peer.feature_level < level::STEADINESS && state.session(id).is_some();
-                members.push((id, peer.name.clone(), keeps_no_record));
-            }
-            members
-        });
+        let members: Vec<(PeerId, String)> =
+            self.handle.read(|state| state.peers().map(|(id, peer)| (id, peer.name.clone())).collect());
         let answers = join_all(members.iter().map(|(id, ..)| self.record_of(*id))).await;
         let mut before = std::mem::take(peers);
-        for ((id, name, keeps_no_record), mut record) in members.into_iter().zip(answers) {
+        for ((id, name), mut record) in members.into_iter().zip(answers) {
             let earlier = before.remove(&id).and_then(|known| known.record);
             if let (Some(record), Some(earlier)) = (&mut record, &earlier) {
                 record.continue_from(earlier);
             }
-            let is_silent = record.is_none() && !keeps_no_record;
+            let is_silent = record.is_none();
             peers.insert(
                 id,
                 PeerHistory { name, record: record.or(earlier), is_silent, ..PeerHistory::default() },

@@ -16,7 +16,7 @@ use rscaler_types::lowercase_without_accents;
 
 use super::renames::{self, Step};
 use super::sizes::Sizes;
-use super::{frozen, jvms_of, one_group_each};
+use super::{jvms_of, one_group_each};
 
 /// A person sets the label to this value to hand a node over to the inventory.
 const HANDED_OVER: &str = "true";
@@ -40,9 +40,6 @@ pub(super) struct Fleet {
     /// The nodes of the cluster that are in a batch, or catch up with a release.
     worked_on: BTreeSet<Name>,
     now: Elapsed,
-    /// Whether all peers understand renames. Older peers would give a new machine the host keys of the machine that had its address
-    /// before.
-    knows_renames: bool,
 }
 
 /// For which cluster, and when, a machine was ordered.
@@ -100,7 +97,6 @@ impl Fleet {
                 .cloned()
                 .collect(),
             now: state.clock().elapsed,
-            knows_renames: frozen::knows_identity(state),
         }
     }
 
@@ -330,7 +326,7 @@ impl<'a> Comparison<'a> {
         listed: &BTreeMap<&str, Member<'a>>,
     ) -> (BTreeMap<Address, Member<'a>>, Vec<Member<'a>>) {
         let mut renamed = BTreeMap::new();
-        if missing.is_empty() || !self.fleet.knows_renames {
+        if missing.is_empty() {
             return (renamed, missing);
         }
         let mut taken = BTreeSet::new();

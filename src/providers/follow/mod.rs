@@ -4,8 +4,8 @@
 //! issues shows the problems in that report. A slow inventory delays only its own cluster.
 
 mod compare;
-mod frozen;
 mod inventory;
+mod old_mutes;
 mod probes;
 mod renames;
 mod sizes;
@@ -238,7 +238,7 @@ fn command(state: &State, mut changes: Vec<Change>) -> Result<Command, Rejection
         deleted.entry(name).or_default().push(object);
     }
     let mut uids: Vec<Option<u64>> = changes.iter().map(|change| former_uid(&deleted, change)).collect();
-    let mutes = frozen::changes_of_mutes(state, &changes, &uids);
+    let mutes = old_mutes::restore(state, &changes, &uids);
     changes.extend(mutes);
     uids.resize(changes.len(), None);
     state.preview(&changes)?;

@@ -18,7 +18,7 @@ use std::time::Duration;
 use rscaler_command::Command;
 use rscaler_handle::shared_state::Committed;
 use rscaler_handle::{Handle, wall_clock};
-use rscaler_model::{Actor, Event, EventId, Timestamp, level};
+use rscaler_model::{Actor, Event, EventId, Timestamp};
 use rscaler_state::{Notice, State, last_logged_event};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
@@ -32,7 +32,7 @@ const TARGET: &str = "rscaler::events";
 const BATCH_MAX: usize = 200;
 /// The pause after each batch, in which other threads can write their lines.
 const BATCH_PAUSE: Duration = Duration::from_millis(5);
-/// If no position is stored, as during an upgrade from 0.3.0, a new leader logs events up to this age. That covers an election.
+/// If no position is stored, as in the data of 0.3.0, a new leader logs events up to this age. That covers an election.
 const LOOK_BACK: Duration = Duration::from_secs(60);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
@@ -155,9 +155,6 @@ impl EventLog {
         let position = *self.position.borrow();
         if position <= self.handle.read(last_logged_event).unwrap_or_default() {
             return true;
-        }
-        if self.handle.read(State::level_in_log) < level::FACTS {
-            return false;
         }
         let command = Command::EventsLogged(position);
         let answer = self.handle.submit_unhurried(COMMIT_TIMEOUT, Actor::System, command).await;

@@ -50,7 +50,7 @@ async fn the_log_records_the_history_of_a_host_across_a_failover() {
     let receiver = tokio::net::TcpSocket::new_v4().unwrap();
     receiver.bind(([127, 0, 0, 1], 0).into()).unwrap();
     let mut plane = Plane::start_with(3, &[("RSCALER_SERVER_LOG_FORMAT", "json")]).await;
-    wait_for_line(&plane, json!({"message": "all peers know this feature level"})).await;
+    wait_for_line(&plane, json!({"message": "this peer can work at the feature level of the log"})).await;
     plane.cli_ok(&["settings", "set", "stall_grace=10s"]);
     plane.apply(&OBJECTS.replace("RECEIVER", &receiver.local_addr().unwrap().to_string()));
     let login = secret("key", &host.private_key()) + &profile("ops", &host.user(), "key: {secret: key}");

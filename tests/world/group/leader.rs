@@ -6,9 +6,7 @@ use rscaler_command::{Attachment, Change, Command, Expect};
 use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::testing::ec2_profile_with_options;
 use rscaler_model::testing::machines::cluster_with_target_group;
-use rscaler_model::{
-    Balancer, Cluster, Ec2Profile, FollowedTag, Kind, Name, Node, Registration, Spec, level,
-};
+use rscaler_model::{Balancer, Cluster, Ec2Profile, FollowedTag, Kind, Name, Node, Registration, Spec};
 use rscaler_planners::target_groups::{
     self as planner, Call, Departed, Host, HostPlan, Instance, Lifecycle, Listing, Observed, TargetState,
     Want,
@@ -77,11 +75,7 @@ impl GroupWorld {
         let Some(hosts) = plane.read(target_groups::hosts_by_profile).remove(&profile) else { return };
         let before = plane.read(|state| target_groups::withdrawals(state, &profile));
         let mut plan = planner::plan(&hosts, &before, &self.observe(&hosts, &before));
-        let mut withdrawals = plan.withdrawals;
-        // The world's log refuses no command for its level.
-        if plane.read(|state| state.check_level(level::GROUP_HISTORY)).is_err() {
-            withdrawals.history = Default::default();
-        }
+        let withdrawals = plan.withdrawals;
         if withdrawals != before {
             let withdrawals = Box::new(withdrawals);
             plane

@@ -1,6 +1,6 @@
 //! The seeds, and a scenario for each rule of Auto Scaling groups.
 
-use rscaler_model::level::{FEATURE_LEVEL, PLANS};
+use rscaler_model::level::FEATURE_LEVEL;
 
 use super::scenario::{Event, Scenario, Settings};
 use super::{GroupWorld, play};
@@ -37,9 +37,9 @@ fn an_auto_scaling_group_stays_its_owners() {
     assert!(failures.is_empty(), "these seeds fail: {failures:?}");
 }
 
-fn assert_passes(settings: Settings, events: &[(Seconds, Event)], calm_at: Seconds, level: u16) -> Requests {
+fn assert_passes(settings: Settings, events: &[(Seconds, Event)], calm_at: Seconds) -> Requests {
     let Outcome { verdict, requests, story } =
-        play(&Scenario { seed: 0, settings, events: events.to_vec(), calm_at }, level);
+        play(&Scenario { seed: 0, settings, events: events.to_vec(), calm_at }, FEATURE_LEVEL);
     assert_eq!(verdict, Ok(()), "{}", story.text());
     requests
 }
@@ -49,23 +49,21 @@ fn an_unhealthy_instance_leaves_and_returns_without_changing_its_group() {
     let settings = Settings { max: 5, start_up: 45, ..Settings::FIXED_SIZE };
     let events =
         [(0, Event::ScaleOut), (5, Event::LoseLeader), (10, Event::Break(0, Condition::Failing, 80))];
-    for level in [PLANS, FEATURE_LEVEL] {
-        let requests = assert_passes(settings, &events, 100, level);
-        assert!(requests.served > requests.served_by_twin, "{requests:?}");
-    }
+    let requests = assert_passes(settings, &events, 100);
+    assert!(requests.served > requests.served_by_twin, "{requests:?}");
 }
 
 #[test]
 fn a_bad_image_is_not_launched_without_end() {
     let settings = Settings { has_elb_checks: true, ..Settings::FIXED_SIZE };
     let events = [(0, Event::BadImage), (0, Event::Break(0, Condition::Failing, 600))];
-    assert_passes(settings, &events, 500, FEATURE_LEVEL);
+    assert_passes(settings, &events, 500);
 }
 
 #[test]
 fn a_release_in_a_quiet_group_keeps_its_minimum_and_both_target_groups() {
     let settings = Settings { min: 2, desired: 2, scales_in: true, ..Settings::FIXED_SIZE };
-    let requests = assert_passes(settings, &[(0, Event::Release)], 150, FEATURE_LEVEL);
+    let requests = assert_passes(settings, &[(0, Event::Release)], 150);
     assert!(requests.sent - requests.served < 1.0, "{requests:?}");
 }
 
@@ -83,5 +81,5 @@ fn an_instance_that_freezes_and_misses_a_release_does_not_shrink_its_group() {
 fn a_detached_instance_stays_out_and_a_warm_one_gets_the_release() {
     let settings = Settings { min: 2, has_warm_pool: true, ..Settings::FIXED_SIZE };
     let events = [(0, Event::ScaleIn), (30, Event::Release), (200, Event::Detach(0))];
-    assert_passes(settings, &events, 220, FEATURE_LEVEL);
+    assert_passes(settings, &events, 220);
 }

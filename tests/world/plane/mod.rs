@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use rscaler_command::{Command, Outcome, Reply};
 use rscaler_handle::Handle;
-use rscaler_model::level::{FEATURE_LEVEL, PLANS};
+use rscaler_model::level::FEATURE_LEVEL;
 use rscaler_model::{Capabilities, Name, Peer, PeerId, Timestamp};
 use rscaler_state::testing::{BEGIN, founder, name};
 use rscaler_state::{State, ownership};
@@ -153,9 +153,7 @@ impl Plane {
     pub(crate) fn restore(&mut self, backup: Backup, now: Seconds) {
         let mut state = State::load(backup.rows.clone(), [], backup.index).unwrap();
         state.remember_original(&id_of(self.peer));
-        if self.level >= PLANS {
-            ownership::await_providers(&mut state);
-        }
+        ownership::await_providers(&mut state);
         let peer =
             state.refound(backup.index, Peer { joined: wall(now), feature_level: self.level, ..founder(1) });
         state.pause_plane();

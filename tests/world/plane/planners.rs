@@ -3,7 +3,7 @@
 use rand::Rng;
 use rscaler_command::Command;
 use rscaler_command::plans::{Plan, PlannedChange};
-use rscaler_observe::issues::{frozen, observe, with_baseline};
+use rscaler_observe::issues::{observe, with_baseline};
 use rscaler_planners::issues;
 use rscaler_state::plans::next_revision;
 use rscaler_state::testing::name;
@@ -47,17 +47,15 @@ impl World {
     }
 
     fn plan_issues(&mut self) {
+        // A plan would raise the level, and so end the older decision logic.
+        if self.plane.level < rscaler_model::level::PLANS {
+            return;
+        }
         let handle = &self.plane.handle;
         let round = u64::from(self.site.now / ISSUES_PAUSE);
         let (baseline, found) = with_baseline(handle, || issues::find(&observe(handle)));
         let changes = issues::alerts::plan(&baseline, &found, round);
-        if handle.read(frozen::is_needed) {
-            for command in handle.read(|state| frozen::plan_as_evaluations(state, changes)) {
-                self.plane.apply(command).unwrap();
-            }
-        } else {
-            self.propose("troubles", changes);
-        }
+        self.propose("troubles", changes);
     }
 
     /// Returns whether a plan was applied.

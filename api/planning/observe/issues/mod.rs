@@ -1,9 +1,9 @@
 //! The inputs of [`rscaler_planners::issues`].
 
 pub mod backups;
-pub mod frozen;
 mod named_servers;
 pub mod objects;
+mod old_alerts;
 pub mod peers;
 mod readings;
 pub mod scaling;
@@ -36,7 +36,7 @@ pub fn observe(handle: &Handle) -> Observed {
 /// are about. It lacks those that were created meanwhile, so that an issue is never attributed to a later object of its name.
 pub fn with_baseline(handle: &Handle, find: impl FnOnce() -> Found) -> (Baseline, Found) {
     let applied = handle.applied();
-    let mut baseline = handle.read(|state| baseline_without_objects(state, BuiltIn::ALL));
+    let mut baseline = handle.read(baseline_without_objects);
     let found = find();
     let objects = BTreeSet::from_iter(found.issues.iter().flat_map(objects_of));
     handle.read(|state| {
@@ -52,8 +52,8 @@ pub fn with_baseline(handle: &Handle, find: impl FnOnce() -> Found) -> (Baseline
     (baseline, found)
 }
 
-fn baseline_without_objects(state: &State, triggers: &[BuiltIn]) -> Baseline {
-    let triggers = triggers.iter().filter(|trigger| state.is_built_in(&trigger.name()));
+fn baseline_without_objects(state: &State) -> Baseline {
+    let triggers = BuiltIn::ALL.iter().filter(|trigger| state.is_built_in(&trigger.name()));
     Baseline {
         now: state.clock().wall,
         alerts: triggers.map(|trigger| (*trigger, stored_alerts(state, *trigger))).collect(),

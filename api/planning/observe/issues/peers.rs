@@ -10,7 +10,7 @@ use rscaler_planners::issues::finders::peers::{DiskForecast, FAULTS_MAX, Peer};
 use rscaler_state::{State, plans};
 use tracing::debug;
 
-use super::frozen;
+use super::old_alerts;
 
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// With this limit, a report of [`FAULTS_MAX`] faults stays below [`PeerReport::BYTES_MAX`].
@@ -32,7 +32,7 @@ pub(super) fn observe(state: &State) -> Vec<Peer> {
 /// The peer's latest reports, one for each variant of [`PeerReport`].
 fn reports_of(state: &State, peer: PeerId) -> Vec<PeerReport> {
     let mut reports = plans::peer_reports(state, peer).to_vec();
-    frozen::add_missing_reports(state, peer, &mut reports);
+    old_alerts::add_missing_reports(state, peer, &mut reports);
     reports
 }
 
@@ -40,19 +40,12 @@ fn reports_of(state: &State, peer: PeerId) -> Vec<PeerReport> {
 pub async fn report(handle: &Handle, mut report: PeerReport) {
     shorten(&mut report);
     let peer = handle.local();
-    let commands = handle.read(|state| {
-        if frozen::is_needed(state) {
-            frozen::report_as_evaluations(state, peer, report)
-        } else if reports_of(state, peer).contains(&report) {
-            Vec::new()
-        } else {
-            vec![Command::NotePeer { peer, report }]
-        }
-    });
-    for command in commands {
-        if let Err(error) = handle.submit_within(SUBMIT_TIMEOUT, None, Actor::Peer(peer), command).await {
-            return debug!(%error, "this peer could not report its faults");
-        }
+    if handle.read(|state| reports_of(state, peer).contains(&report)) {
+        return;
+    }
+    let command = Command::NotePeer { peer, report };
+    if let Err(error) = handle.submit_within(SUBMIT_TIMEOUT, None, Actor::Peer(peer), command).await {
+        debug!(%error, "this peer could not report its faults");
     }
 }
 

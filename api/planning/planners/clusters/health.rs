@@ -16,8 +16,7 @@ use rscaler_model::health::{CheckResult, Health, HealthGate, Verdict};
 use rscaler_model::{DataStatus, FactCause, FactType, ScalingFailure, Timestamp};
 use rscaler_util::backoff;
 
-use super::frozen::old_form;
-use super::memory::Memory;
+use super::memory::{Memory, without_memory};
 use super::placement::Rule;
 use super::{HOSTS_MAX, guard};
 
@@ -346,17 +345,11 @@ fn changes_of_host(cluster: &Cluster, judgement: &Judgement<'_>) -> Vec<ClusterC
     let name = &host.name;
     let before = &host.health;
     let mut changes = Vec::new();
-    // If an older peer does not support the planner's own records, the memory is stored in the notes of the host's health instead.
-    let mut in_notes = memory;
-    if let Some(stored) = &host.record {
-        in_notes = Memory::default();
-        let record = if stored.is_empty() && memory == in_notes { Vec::new() } else { memory.encode(stored) };
-        if record != *stored {
-            changes.push(ClusterChange::SetRecord(name.clone(), record));
-        }
+    let record = memory.encode(&host.record);
+    if record != host.record {
+        changes.push(ClusterChange::SetRecord(name.clone(), record));
     }
-    let after =
-        Health { notes: old_form::notes_with_memory(judgement.health.notes, in_notes), ..judgement.health };
+    let after = Health { notes: without_memory(judgement.health.notes), ..judgement.health };
     if after != *before {
         changes.push(ClusterChange::SetHealth(name.clone(), after));
     }

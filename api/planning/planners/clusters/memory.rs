@@ -5,9 +5,8 @@
 
 use rscaler_decide::observed::Host;
 use rscaler_model::Timestamp;
+use rscaler_model::health::HealthNotes;
 use serde::{Deserialize, Serialize};
-
-use super::frozen::old_form;
 
 /// The recent health history of a host. A host that has worked for a while has the default value, which is stored as zero bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -32,9 +31,26 @@ pub(super) struct Memory {
 
 impl Memory {
     pub(super) fn of(host: &Host) -> Memory {
-        match host.record.as_deref() {
-            None | Some([]) => old_form::memory_in_notes(host.health.notes),
-            Some(record) => rscaler_codec::decode_first(record).unwrap_or_default(),
+        if host.record.is_empty() {
+            return Memory::in_notes(host.health.notes);
+        }
+        rscaler_codec::decode_first(&host.record).unwrap_or_default()
+    }
+
+    /// Reads the memory of release 0.4.0, which stored it in the notes of a host's health.
+    fn in_notes(notes: HealthNotes) -> Memory {
+        // A host waits for one of the two at a time.
+        let (silent_since, spare_since) =
+            if notes.is_needed { (None, notes.overloaded_at) } else { (notes.overloaded_at, None) };
+        Memory {
+            out_since: notes.left_at,
+            idle_since: notes.left_at,
+            recovered_at: notes.joined_at,
+            is_held: notes.is_needed,
+            silent_since,
+            spare_since,
+            failures: notes.relapses,
+            recalls: notes.is_recalled.into(),
         }
     }
 
@@ -52,6 +68,18 @@ impl Memory {
     /// How often in a row the host has failed again soon after its return.
     pub(super) fn relapses(self) -> u32 {
         self.failures.saturating_sub(1)
+    }
+}
+
+/// Removes the memory of release 0.4.0 from the notes, once the record has it.
+pub(super) fn without_memory(notes: HealthNotes) -> HealthNotes {
+    HealthNotes {
+        left_at: None,
+        joined_at: None,
+        overloaded_at: None,
+        relapses: 0,
+        is_recalled: false,
+        ..notes
     }
 }
 

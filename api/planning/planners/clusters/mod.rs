@@ -22,7 +22,6 @@
 
 pub mod balancers;
 mod census;
-mod frozen;
 mod guard;
 mod health;
 mod launches;

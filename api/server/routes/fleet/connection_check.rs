@@ -121,8 +121,8 @@ async fn test(request: &Request, name: &Name, node: &Node) -> Result<HostTest, P
     Ok(tested)
 }
 
-/// Tests the JVMs that the host lists. An error does not fail the request, because a peer of an older release can't test JVMs, and the
-/// result of the SSH steps must still be returned.
+/// Tests the JVMs that the host lists. An error does not fail the request, because the result
+/// of the SSH steps must still be returned.
 async fn test_listed_jvms(request: &Request, name: &Name, node: &Node) -> Vec<JvmTest> {
     let profiles = request.ctx.handle().read(|state| {
         node.jvms.iter().filter_map(|jvm| Some((jvm.clone(), state.jvm_profile(jvm)?.clone()))).collect()

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
-use crate::routes::{reply, versioned};
+use crate::routes::reply;
 
 /// The trigger on which the others depend, so that a host that is down sends one message.
 const HOST_DOWN: &str = "host-down";
@@ -49,7 +49,7 @@ pub(in crate::routes) fn for_cluster(
     let caller = request.caller()?;
     request.ctx.handle().read(|state| {
         caller.need_to_see(state, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
-        Ok(versioned::suggest(state, caller, cluster, packs))
+        Ok(suggest(state, caller, cluster, packs))
     })
 }
 
@@ -299,12 +299,7 @@ fn is_free(state: &State, kind: Kind, name: &str) -> bool {
     Name::new(name).is_ok_and(|name| state.object(kind, &name).is_none())
 }
 
-pub(in crate::routes) fn suggest(
-    state: &State,
-    caller: &Caller,
-    cluster: &Name,
-    packs: &[Pack],
-) -> Vec<Suggestion> {
+fn suggest(state: &State, caller: &Caller, cluster: &Name, packs: &[Pack]) -> Vec<Suggestion> {
     // New counters cover all clusters only if there is no other cluster. Adding a host must not start readings in other people's clusters.
     let is_alone = state.objects_of(Kind::Cluster).all(|(name, _)| name == cluster);
     Suggester {

@@ -127,7 +127,7 @@ async fn change(mut request: Request) -> Answer {
             _ => (found.version, false),
         };
         let command =
-            request.ctx.handle().read(|state| state.settings_command(wanted.clone().into(), version));
+            Command::PutSettings { settings: Box::new(wanted.clone().into()), version: Some(version) };
         match request.submit(tried, command).await {
             Ok(Reply::Settings { version }) => {
                 let applied =

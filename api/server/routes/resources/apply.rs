@@ -19,7 +19,7 @@ use super::{consequences, convert, followed_hosts, scripts};
 use crate::blocking;
 use crate::request::{Request, labels, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
-use crate::routes::versioned;
+use crate::routes::packs::admission;
 use rscaler_access::{ADMINISTER, Access};
 use rscaler_types::Problem;
 use rscaler_types::{Applied, ApplyAnswer, FieldError};
@@ -235,7 +235,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
             expect,
         };
         let mut warnings = prepared.warnings;
-        match request.ctx.handle().read(|state| versioned::admit(state, &mut change)) {
+        match request.ctx.handle().read(|state| admission::admit(state, &mut change)) {
             Ok(warning) => warnings.extend(warning),
             Err(error) => errors.extend(at_document(position, vec![error])),
         }
@@ -362,10 +362,7 @@ fn preview(request: &Request, plan: &Plan) -> Result<Vec<Applied>, Problem> {
 
 async fn carry_out(request: &Request, plan: &Plan, tried: u32) -> Result<Vec<Applied>, Problem> {
     let command = match &plan.uids {
-        Some(uids) => {
-            let changes = plan.changes.clone();
-            request.ctx.handle().read(|state| versioned::undo_command(state, changes, uids.clone()))
-        }
+        Some(uids) => Command::Undo { changes: plan.changes.clone(), uids: uids.clone() },
         None => Command::Configure(plan.changes.clone()),
     };
     let reply = match request.propose(tried, command).await? {

@@ -61,7 +61,6 @@ pub(super) async fn prepare(
     match fields {
         Fields::Ready(spec) => {
             check_parse(&spec, existing)?;
-            check_dashboard_level(ctx, &spec)?;
             let overlap = spec.get::<Counter>().and_then(|counter| overlap_of(ctx, beside, name, counter));
             let mut warnings = surprises::warnings(&spec);
             warnings.iter_mut().for_each(|warning| *warning = format!("{} `{name}`: {warning}", spec.kind()));
@@ -96,12 +95,6 @@ pub(crate) async fn unsaved(request: &mut Request, kind: Kind) -> Result<(Name, 
     };
     request.ctx.handle().read(|state| state.preview(&[change]))?;
     Ok((name, spec))
-}
-
-fn check_dashboard_level(ctx: &Context, spec: &Spec) -> Result<(), Problem> {
-    let Spec::Dashboard(dashboard) = spec else { return Ok(()) };
-    let level = super::dashboard_level::of(&dashboard.layout);
-    Ok(ctx.handle().read(|state| state.check_level(level))?)
 }
 
 /// Only a counter that has `parse: prometheus` may keep it. Converting such a counter would rename its series, and so break its triggers.

@@ -4,7 +4,6 @@ mod apply;
 pub(crate) mod consequences;
 mod convert;
 mod credentials;
-mod dashboard_level;
 mod difference;
 mod documents;
 mod followed_hosts;

@@ -12,7 +12,7 @@ use super::convert::{self, Prepared};
 use super::{Detail, consequences, followed_hosts, reply, scripts, ssh_keys};
 use crate::request::{Guard, Request, labels, missing};
 use crate::routes::endpoint::Answer;
-use crate::routes::versioned;
+use crate::routes::packs::admission;
 use rscaler_types::Problem;
 use rscaler_types::{Draft, FieldError, Fields};
 
@@ -203,7 +203,7 @@ async fn propose(
         description: carried.description,
         expect,
     };
-    let admitted = request.ctx.handle().read(|state| versioned::admit(state, &mut change));
+    let admitted = request.ctx.handle().read(|state| admission::admit(state, &mut change));
     prepared.warnings.extend(admitted.map_err(|error| Problem::invalid(vec![error]))?);
     let mut changes = vec![change];
     request.authorize(&mut changes)?;

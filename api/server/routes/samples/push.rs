@@ -15,7 +15,6 @@ use super::write::{Row, Sender, write};
 use crate::request::Request;
 use crate::routes::endpoint::Answer;
 use crate::routes::reply;
-use crate::routes::versioned;
 use rscaler_access::OPERATE;
 use rscaler_types::{FieldError, LabelledSample, LabelledSamples, Problem, ResourceRef};
 
@@ -87,11 +86,11 @@ pub(crate) struct PushedSample<'a> {
     counter: Cow<'a, str>,
     #[serde(borrow, default)]
     node: Cow<'a, str>,
-    pub(in crate::routes) cluster: Option<Cow<'a, str>>,
+    cluster: Option<Cow<'a, str>>,
     jvm: Option<Cow<'a, str>>,
     instance: Option<Cow<'a, str>>,
     #[serde(default)]
-    pub(in crate::routes) labels: BTreeMap<String, String>,
+    labels: BTreeMap<String, String>,
     t: Option<i64>,
     v: f64,
 }
@@ -112,7 +111,7 @@ impl<'a> From<&'a LabelledSample> for PushedSample<'a> {
 }
 
 /// The field that is wrong, and why.
-pub(in crate::routes) type Refused = (&'static str, String);
+type Refused = (&'static str, String);
 
 impl PushedSample<'_> {
     fn owner(&self) -> (Kind, &str) {
@@ -218,7 +217,7 @@ impl<'s, 'a> Places<'s, 'a> {
         let counter = &*sample.counter;
         let owner @ (kind, name) = sample.owner();
         let definition = self.counter(counter)?;
-        versioned::check_sample(self.state, sample)?;
+        check_sample(sample)?;
         let cluster = self.cluster(owner)?;
         if definition.covers(cluster) {
             return Ok(());
@@ -273,7 +272,7 @@ pub(crate) fn fuzz_pushed(body: &[u8]) {
     }
 }
 
-pub(in crate::routes) fn check_sample(_: &State, sample: &PushedSample<'_>) -> Result<(), Refused> {
+fn check_sample(sample: &PushedSample<'_>) -> Result<(), Refused> {
     if sample.node.is_empty() == sample.cluster.is_none() {
         return Err(("node", "name either a `node` or a `cluster`".to_string()));
     }

@@ -10,7 +10,6 @@ use rscaler_series::{FUTURE_MS, KeyRef, SEAL_SPAN_MS, SeriesId, SeriesStore};
 use rscaler_state::State;
 
 use crate::request::Request;
-use crate::routes::versioned;
 use rscaler_types::{Problem, SamplesPushed};
 
 /// How far a sample without labels may be ahead of the control plane's clock. Triggers use the newest sample of a series, so one
@@ -65,8 +64,7 @@ pub(super) async fn write(
     let latest = request.ctx.now_at_latest().0;
     let handle = request.ctx.handle();
     let oldest = rows.iter().map(|row| row.at).min().unwrap_or(now);
-    let is_backlog =
-        sender == Sender::Agent && handle.read(|state| versioned::is_backlog(state, oldest, now));
+    let is_backlog = sender == Sender::Agent && oldest < now - BACKLOG_MS;
     if is_backlog {
         // Group the rows by series, because late samples are cheap to store only if those of a series arrive together.
         let mut seen = HashMap::with_capacity_and_hasher(keys.len(), RandomState::default());
@@ -299,8 +297,4 @@ fn why_late(store: &SeriesStore, series: SeriesId, t: i64, looked_up: &mut u32) 
     } else {
         None
     }
-}
-
-pub(in crate::routes) fn is_backlog(_: &State, oldest_ms: i64, now_ms: i64) -> bool {
-    oldest_ms < now_ms - BACKLOG_MS
 }

@@ -18,9 +18,9 @@ use rscaler_state::State;
 use utoipa::openapi::Required;
 
 use super::endpoint::{Answer, Endpoint};
+use super::reply;
 use super::resources::cursor;
 use super::runs::act;
-use super::{reply, versioned};
 use crate::request::{Request, missing};
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, OPERATE, VIEW};
@@ -192,7 +192,7 @@ impl TriggerRows {
         let runs = report.alarms.iter().map(|one| state.run(one.alarm.run?).cloned()).collect();
         let holds = firing_holds(state, name, &report);
         let notified = state.acknowledgement(name).is_some() && (sees_all || report.phase.is_active());
-        let acknowledged = versioned::acknowledgement_for(state, caller, name).map(Into::into);
+        let acknowledged = acknowledgement_for(state, caller, name).map(Into::into);
         // Hide the reason from callers with limited rights, because it may quote series that they may not see.
         let problem = problem_of(state, name)
             .map(|why| if sees_all { why } else { "its expression may miss alerts".to_string() });
@@ -355,7 +355,7 @@ fn subject(report: SubjectReport) -> TriggerSubject {
 }
 
 /// The acknowledgement of the incidents of a trigger that the caller may see.
-pub(super) fn acknowledgement_for<'a>(
+fn acknowledgement_for<'a>(
     state: &'a State,
     caller: &Caller,
     trigger: &Name,

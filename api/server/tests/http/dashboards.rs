@@ -1,8 +1,6 @@
 //! Dashboards: their documents, their rights, and those that come from Grafana.
 
 use reqwest::Method;
-use rscaler_command::Command;
-use rscaler_model::{Actor, level};
 use serde_json::{Value, json};
 
 use crate::support::{OPERATOR, start};
@@ -121,18 +119,5 @@ async fn later_fields_are_kept_checked_and_refused_while_a_peer_could_not_read_t
     assert_eq!(
         [&saved["variables"], &saved["rows"]],
         [&document("job", 1)["variables"], &document("job", 1)["rows"]]
-    );
-
-    let (peer, peer_addr) = fixture
-        .handle
-        .read(|state| state.peers().map(|(id, peer)| (id, peer.peer_addr.clone())).next())
-        .unwrap();
-    let older = Command::AnnouncePeer { peer, peer_addr, feature_level: level::MANY_SERIES };
-    fixture.handle.submit(Actor::System, older).await.unwrap();
-    let refused = fixture.put("/api/v1/dashboards/newer", document("job", 1)).await;
-    assert!(refused.status == 409 && refused.text().contains("upgrade"), "{}", refused.text());
-    assert_eq!(
-        fixture.put("/api/v1/dashboards/old", json!({"rows": [{"panels": [{"type": "text"}]}]})).await.status,
-        201
     );
 }

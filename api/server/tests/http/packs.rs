@@ -21,7 +21,7 @@ fn old_pack() -> Vec<Value> {
 
 async fn before_the_upgrade() -> Fixture {
     let handle = InMemoryEngine::start_at_first_level().await;
-    handle.submit(Actor::System, Command::UseLevel(level::PACKS - 1)).await.unwrap();
+    handle.submit(Actor::System, Command::UseLevel(level::PREVIOUS_RELEASE)).await.unwrap();
     let fixture = serve(handle, Default::default()).await;
     fixture.seed().await;
     assert_eq!(fixture.post("/api/v1/apply", json!(old_pack())).await.status, 200);
@@ -45,10 +45,9 @@ async fn outdated(fixture: &Fixture) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn nothing_follows_a_pack_until_all_peers_are_upgraded() {
+async fn nothing_is_updated_until_all_peers_are_upgraded() {
     let fixture = before_the_upgrade().await;
     assert_eq!(fixture.get(COUNTER).await.json()["script"], old_pack()[0]["script"]);
-    assert!(!fixture.get("/api/v1/suggestions?cluster=web&packs=true").await.text().contains("rscaler/pack"));
     assert_eq!(fixture.get("/api/v1/pack-objects").await.each("update"), vec![Value::Null; old_pack().len()]);
 }
 

@@ -1,5 +1,5 @@
 //! The document of a dashboard. It is stored as JSON, so its fields are a stored format, and each new field needs a feature
-//! level. The server refuses newer fields while a peer is too old for them: see `resources/dashboard_level.rs`.
+//! level. The server must refuse a new field with `State::check_level` until all peers know it.
 
 mod check;
 mod import;

@@ -78,8 +78,7 @@ impl RaftEngine {
         let links: Vec<_> = recipients.filter_map(|(peer, _)| self.link(*peer, Lane::Control)).collect();
         let request = TellAddress { addr };
         let deadline = Instant::now() + TIMEOUT;
-        // Ignores failures: an older peer does not understand the request, and a peer that misses it gets it again in the
-        // next round.
+        // Ignores failures: a peer that misses the request gets it again in the next round.
         join_all(links.iter().map(|link| link.call(GROUP, &request, deadline))).await;
     }
 

@@ -19,6 +19,7 @@ use super::convert::to_position;
 use super::engine::{Raft, RaftEngine, Unhurried};
 use super::wire::Proposed;
 use crate::engine::store::{Space, SpaceWatch};
+use rscaler_command::Command;
 use rscaler_command::payload::Payload;
 use rscaler_model::level;
 
@@ -82,12 +83,18 @@ impl RaftEngine {
     }
 
     /// Returns the refusal if some peer could not read this payload. Called before the payload is in the log.
+    ///
+    /// Peers that are older than the previous release are left behind: the level of that release is turned on without them, and they
+    /// do not count for a level that the log already has. Its proposer checks that a majority remains.
     fn refuse_too_new(&self, payload: &Payload) -> Option<Proposed> {
         let level = match payload.level() {
             Ok(level::FIRST) => return None,
             Ok(level) => level,
             Err(error) => return Some(Proposed::Refused(error.to_string())),
         };
+        if level <= self.replica.read(|state| state.level_in_log()) {
+            return None;
+        }
         // A new leader may not yet have applied the upgrade of a peer, or other earlier proposals. The metrics are read before the state,
         // so that the state is at least as new as the metrics.
         let is_up_to_date = {
@@ -96,6 +103,9 @@ impl RaftEngine {
             metrics.last_applied.is_some_and(|applied| to_position(applied).term == metrics.current_term)
         };
         let refusal = self.replica.read(|state| state.check_level(level)).err()?;
+        if payload.decode().is_ok_and(|it| matches!(it.command, Command::UseLevel(level::PREVIOUS_RELEASE))) {
+            return None;
+        }
         Some(if is_up_to_date { Proposed::Applied(Err(refusal)) } else { Proposed::NotLeader })
     }
 }

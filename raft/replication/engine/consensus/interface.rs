@@ -23,7 +23,6 @@ use rscaler_command::Outcome;
 use rscaler_command::payload::Payload;
 use rscaler_handle::{Answerer, Engine, EngineError, Leadership, Member};
 use rscaler_model::PeerId;
-use rscaler_model::level;
 use rscaler_state::limits;
 use rscaler_util::backoff;
 
@@ -175,8 +174,7 @@ impl Engine for RaftEngine {
     }
 
     async fn propose_unhurried(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
-        let is_understood = self.replica.read(|state| state.check_level(level::COMPACT).is_ok());
-        let may_wait = is_understood && payload.0.len() <= SMALL_BYTES_MAX;
+        let may_wait = payload.0.len() <= SMALL_BYTES_MAX;
         self.propose_until(if may_wait { Batching::Unhurried } else { Batching::Now }, payload, deadline)
             .await
     }

@@ -345,7 +345,7 @@ impl Request for Propose {
     type Answer = Vec<Proposed>;
 }
 
-/// A payload for the leader to commit with its next write. Only peers of level [`rscaler_model::level::COMPACT`] know this request.
+/// A payload for the leader to commit with its next write.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct ProposeUnhurried {
     pub(crate) payload: Blob,

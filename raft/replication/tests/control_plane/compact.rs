@@ -91,30 +91,18 @@ async fn unhurried_proposals_wait_for_others_but_not_for_ever() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_samples_of_many_nodes_share_a_packed_entry_only_once_every_peer_can_read_that() {
-    let mut fleet =
-        Fleet::start(3, |config| config.feature_level = if config.name == "p2" { 1 } else { 2 }).await;
-    let push = async |fleet: &Fleet| {
-        let row = |at| SampleRow { series: RowSeries::Known(SeriesId(7)), at, value: 1.0 };
-        let batch =
-            SampleBatch { source: SampleSource::Push, keys: Vec::new(), rows: (0..100).map(row).collect() };
-        let reply = handle(fleet, 1).submit(Actor::System, Command::Samples(batch.clone())).await;
-        assert_eq!(reply, Ok(Reply::Samples { accepted: 0, dropped: 100, full: None }));
-        let command = Command::Collected(Collected { samples: vec![batch; 20], checks: Vec::new() });
-        let before = handle(fleet, 1).linearize().await.unwrap();
-        let reply = handle(fleet, 1).submit_unhurried(TIMEOUT, Actor::System, command).await;
-        assert_eq!(reply, Ok(Reply::Samples { accepted: 0, dropped: 2000, full: None }));
-        let entries = handle(fleet, 1).linearize().await.unwrap() - before;
-        (fleet.peer(1).replica().read(|state| state.level_in_log()), entries >= 20)
-    };
-    assert_eq!(push(&fleet).await, (1, true));
-    fleet.shutdown(2).await;
-    fleet.change = |_| {};
-    fleet.open(2).await;
-    wait_for("packed samples", || async {
-        if push(&fleet).await == (2, false) { Ok(()) } else { Err("level 1".to_string()) }
-    })
-    .await;
+async fn the_samples_of_many_nodes_share_an_entry() {
+    let fleet = Fleet::start(1, |_| {}).await;
+    let row = |at| SampleRow { series: RowSeries::Known(SeriesId(7)), at, value: 1.0 };
+    let batch =
+        SampleBatch { source: SampleSource::Push, keys: Vec::new(), rows: (0..100).map(row).collect() };
+    let reply = handle(&fleet, 1).submit(Actor::System, Command::Samples(batch.clone())).await;
+    assert_eq!(reply, Ok(Reply::Samples { accepted: 0, dropped: 100, full: None }));
+    let command = Command::Collected(Collected { samples: vec![batch; 20], checks: Vec::new() });
+    let before = handle(&fleet, 1).linearize().await.unwrap();
+    let reply = handle(&fleet, 1).submit_unhurried(TIMEOUT, Actor::System, command).await;
+    assert_eq!(reply, Ok(Reply::Samples { accepted: 0, dropped: 2000, full: None }));
+    assert!(handle(&fleet, 1).linearize().await.unwrap() - before < 20);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,7 +1,7 @@
 //! Converts settings and machines to and from their forms below the feature level [`TAGS`]. In those,
 //! `keep_bytes` is in the row of the [`crate::SampleRoom`], and the facts of a machine have a table of their own.
 //!
-//! Until all peers know tags, the old forms are still written, because older peers compare and copy the rows.
+//! While an old log is replayed, the old forms are still written, so that all peers reach the same rows.
 //! Then ticks convert them. Other code does not know in which form a value is.
 
 mod tables;
@@ -12,7 +12,6 @@ use std::sync::Arc;
 
 pub(crate) use self::tables::Tables;
 use crate::State;
-use rscaler_command::Command;
 use rscaler_model::level::TAGS;
 use rscaler_model::{MachineFacts, Name, Revision, Settings};
 
@@ -90,23 +89,6 @@ impl State {
             Revision::PlaneSettings(Arc::new((before, after)))
         } else {
             Revision::Settings(Arc::new((before.first_fields(), after.first_fields())))
-        }
-    }
-
-    /// The command that changes the settings of `version` to `wanted`. During an upgrade it is the oldest one that
-    /// can, so that older peers don't hold up a change that they understand.
-    pub fn settings_command(&self, wanted: Settings, version: u64) -> Command {
-        let version = Some(version);
-        if self.uses_tags() || wanted != self.settings_with(&wanted, wanted.keep_bytes) {
-            Command::PutSettings { settings: Box::new(wanted), version }
-        } else if wanted.keep_bytes == self.keep_bytes() {
-            Command::ChangeSettings { settings: wanted.first_fields(), version }
-        } else {
-            Command::ChangeSettingsAndLimit {
-                settings: wanted.first_fields(),
-                keep_bytes: wanted.keep_bytes,
-                version,
-            }
         }
     }
 }

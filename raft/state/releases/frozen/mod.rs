@@ -64,11 +64,11 @@ const BEFORE_PLANS: Rules = Rules {
     before_step: |_, _, _| (),
     is_closing_message: |_, _, _| false,
     compare_keys: |_, _, _| (),
-    after_restore: |state, founder_level| {
+    after_restore: |state| {
         // The marks need the new level, so an older peer must not join.
-        if founder_level >= level::PLANS && !state.releases.by_cluster.is_empty() {
+        if !state.releases.by_cluster.is_empty() {
             state.remember_level(level::PLANS);
-            (BEFORE_RECORDS.after_restore)(state, founder_level);
+            (BEFORE_RECORDS.after_restore)(state);
         }
     },
     ..BEFORE_RECORDS

@@ -24,15 +24,10 @@ pub(super) fn rules(level: u16) -> &'static Rules {
         &early::BEFORE_ROTATION
     } else if level < level::PLANS {
         &BEFORE_PLANS
-    } else if level < level::GUARD {
-        &BEFORE_GUARD
     } else {
         &TODAY
     }
 }
-
-/// The planner has no records of hosts.
-const BEFORE_GUARD: Rules = Rules { planner_record: |_, _| None, ..TODAY };
 
 /// `apply` decides about health, launches and removals. Shrinking and renewal each judge a host in their own way.
 const BEFORE_PLANS: Rules = Rules {
@@ -48,7 +43,7 @@ const BEFORE_PLANS: Rules = Rules {
     size_before_removal: |state, cluster, _| state.size_of(cluster).serving,
     size_without_hold: |_, _| None,
     measured_since: |_, _, _| None,
-    ..BEFORE_GUARD
+    ..TODAY
 };
 
 impl State {

@@ -224,13 +224,6 @@ pub fn unconfirmed_pool_hosts(state: &State) -> BTreeMap<Name, Vec<String>> {
     pools
 }
 
-/// Like [`await_providers`], unless the restoring peer has a feature level without these waits.
-pub fn await_providers_at(state: &mut State, peer_level: u16) {
-    if peer_level >= level::PLANS {
-        await_providers(state);
-    }
-}
-
 /// Makes the clusters of a backup wait until their hosts are known. This comes after [`State::remember_original`].
 pub fn await_providers(state: &mut State) {
     let mut all = questions(state);

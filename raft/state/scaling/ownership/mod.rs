@@ -20,8 +20,8 @@ pub use self::addresses::has_listed_address;
 pub use self::differences::{UNKNOWN_RUN, dismissed_instances, is_name_used, known_machines};
 use self::inquiries::Inquiries;
 pub use self::inquiries::{
-    Inquiry, Wait, asks_about_others, await_providers, await_providers_at, awaits_provider, ends_wait,
-    inquired_owners, inquiries, unconfirmed_clusters, unconfirmed_pool_hosts, wait_of,
+    Inquiry, Wait, asks_about_others, await_providers, awaits_provider, ends_wait, inquired_owners,
+    inquiries, unconfirmed_clusters, unconfirmed_pool_hosts, wait_of,
 };
 pub(crate) use self::inquiries::{confirm_hosts, go_on, note_judged};
 pub(crate) use self::restore_verdict::restore_verdict_of;

@@ -67,7 +67,7 @@ fn host(state: &State, cluster: &Name, rows: &HostRows<'_>, is_member: bool) -> 
         name: name.clone(),
         machine: machine.cloned(),
         health: verdict::health(row, machine),
-        record: versioned::planner_record(state, row),
+        record: row.record.clone(),
         verdict: verdict::of_rows(state, name, row, machine),
         is_capacity: false,
         is_member,

@@ -109,11 +109,7 @@ pub(crate) async fn run(
 async fn list(client: &Client, format: Format) -> Done {
     let stored: Vec<Value> = client.list(Kind::Counter, None, ITEMS_MAX).await?;
     let shipped = packs::shipped().filter_map(|pack| pack.documents().into_iter().next());
-    let objects = match rscaler_client::packs::objects(client, None).await {
-        // A peer of an earlier release does not have this endpoint.
-        Err(error) if error.status() == Some(404) => Vec::new(),
-        objects => objects?,
-    };
+    let objects = rscaler_client::packs::objects(client, None).await?;
     let mut all = BTreeMap::new();
     for (counter, is_stored) in
         shipped.map(|counter| (counter, false)).chain(stored.into_iter().map(|counter| (counter, true)))

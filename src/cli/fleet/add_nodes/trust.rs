@@ -2,7 +2,7 @@
 
 use futures::{StreamExt as _, stream};
 use rscaler_client::Client;
-use rscaler_types::{ConnectionStage, HostKeys, HostTest, OfferedHostKey, old_wording};
+use rscaler_types::{ConnectionStage, HostKeys, HostTest, OfferedHostKey};
 
 use super::{AddArgs, Host};
 use crate::confirm;
@@ -94,10 +94,9 @@ async fn test<'a>(
 
 /// Returns whether the user has given fingerprints, and the peer has accepted a key that matches none of them.
 fn has_other_key(test: &HostTest, given: &[String]) -> bool {
-    let accepted = test.connection.steps.iter().find(|step| step.ok && step.step == ConnectionStage::HostKey);
-    let Some(step) = accepted else { return false };
-    let fingerprint = test.fingerprint.as_deref().or_else(|| old_wording::fingerprint(&step.detail));
-    !given.is_empty() && !given.iter().any(|expected| Some(expected.as_str()) == fingerprint)
+    let is_accepted =
+        test.connection.steps.iter().any(|step| step.ok && step.step == ConnectionStage::HostKey);
+    is_accepted && !given.is_empty() && !test.fingerprint.as_ref().is_some_and(|found| given.contains(found))
 }
 
 #[cfg(test)]
@@ -107,12 +106,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_detail_counts_only_if_an_older_peer_sends_no_fingerprint() {
+    fn only_a_given_fingerprint_is_trusted() {
         for (fingerprint, detail, expected) in [
             (Some("SHA256:a"), "any words", false),
             (Some("SHA256:b"), "ssh-ed25519 SHA256:a", true),
-            (None, "ssh-ed25519 SHA256:a, certified", false),
-            (None, "ssh-ed25519 SHA256:ab", true),
             (None, "any words", true),
         ] {
             let step = json!({"step": "host-key", "ok": true, "detail": detail});

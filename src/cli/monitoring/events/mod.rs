@@ -154,7 +154,7 @@ const COLUMNS: &[Column<Event>] = &[
     ("at", |event| moment(&event.at)),
     ("by", |event| cell(&event.actor)),
     ("from", |event| cell(&event.address)),
-    ("event", |event| cell(output::text_or_message(&event.text, &event.message))),
+    ("event", |event| cell(&event.text)),
     ("session", |event| cell(&event.token)),
     ("changes", changes),
 ];

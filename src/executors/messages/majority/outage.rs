@@ -102,7 +102,7 @@ impl Outage {
             trigger: Name::new(NAME).ok(),
             labels: labels(),
             severity: Some(Severity::Critical),
-            alert: AlertFacts { since, labels: labels(), is_sent_again: true, ..AlertFacts::default() },
+            alert: AlertFacts { since, labels: labels(), ..AlertFacts::default() },
             ..Message::default()
         }
     }

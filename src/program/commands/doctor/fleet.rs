@@ -36,7 +36,7 @@ fn is_in_diagnosis(issue: &Issue) -> bool {
 
 /// Turns the control plane's issues into findings, except those that the peers' own diagnoses have already reported.
 async fn check_issues(client: &Client) -> Result<Vec<Finding>, Error> {
-    let mut issues = rscaler_cli::plane::issues::read(client).await?;
+    let mut issues = client.issues().await?;
     issues.retain(|issue| !is_in_diagnosis(issue));
     merge_unwatched(&mut issues);
     let mut findings = Vec::new();
@@ -94,12 +94,7 @@ fn summary_of_failed_readings(cause: &str, issues: &[&Issue]) -> Finding {
 
 /// Reports when the last backup was made. Problems with backups are reported by `check_issues` instead.
 async fn check_backups(client: &Client) -> Result<Vec<Finding>, Error> {
-    let status = match client.backup_status().await {
-        Err(error) if error.status() == Some(404) => {
-            return Ok(vec![Finding::skipped("backups", "not checked: the peer is of an earlier release")]);
-        }
-        status => status?,
-    };
+    let status = client.backup_status().await?;
     let has_reported_problem = status.needs_key || status.last.is_none() && !status.problems.is_empty();
     Ok(Vec::from_iter(
         (!has_reported_problem)

@@ -135,9 +135,6 @@ async fn check_steadiness(client: &Client) -> Vec<Finding> {
     const CHECK: &str = "steadiness";
     let steadiness = match client.steadiness().await {
         Ok(steadiness) => steadiness,
-        Err(error) if error.status() == Some(404) => {
-            return vec![Finding::skipped(CHECK, "not checked: the peer is of an earlier release")];
-        }
         Err(error) => return vec![unanswered(CHECK, &error)],
     };
     let what = &steadiness.message;

@@ -32,7 +32,7 @@ impl Balancer {
     }
 }
 
-/// While there are older peers, a cluster may have a `failure` but no `balancers`.
+/// In the data of an earlier release, a cluster may have a `failure` but no `balancers`.
 pub(super) fn find(balancers: &[Balancer], failure: Option<&ScalingFailure>) -> Vec<Cause> {
     let mut causes = Vec::new();
     if let Some(failure) = failure {

@@ -6,8 +6,6 @@ use rscaler_command::Change;
 use rscaler_model::{Kind, Name, Node, Spec};
 use rscaler_state::State;
 
-use crate::routes::versioned;
-
 /// The warning for each change, if it needs one. `uids` are those of [`rscaler_command::Command::Undo`]. A loss that many objects
 /// share is reported once.
 pub(super) fn warnings(state: &State, changes: &[Change], uids: &[Option<u64>]) -> Vec<Option<String>> {
@@ -70,8 +68,9 @@ fn too_late(state: &State, name: &Name, spec: &Spec) -> Option<String> {
         Spec::Trigger(_) => "its cooldowns",
         _ => return None,
     };
-    let why = versioned::when_dependent_rows_are_kept(state);
-    Some(format!("comes back without {what}. What belonged to an object is kept only {why}"))
+    Some(format!(
+        "comes back without {what}. What belonged to an object is kept only for a day, if there is room"
+    ))
 }
 
 /// Warns if a host returns to a cluster that was deleted and created again. The host then comes back without its earlier samples, because

@@ -3,7 +3,7 @@
 
 mod losses;
 mod settings;
-pub(in crate::routes) mod undo;
+mod undo;
 
 use std::sync::Arc;
 

@@ -1,6 +1,7 @@
 //! Undoes a change of the settings.
 
 use rscaler_access::ADMINISTER;
+use rscaler_command::Command;
 use rscaler_model::Revision;
 use rscaler_types::{Applied, Problem};
 
@@ -26,7 +27,7 @@ pub(super) async fn undo(request: &Request, revision: &Revision, dry_run: bool) 
     }
     let diff = of_settings(&present, &earlier);
     if !dry_run {
-        let command = request.ctx.handle().read(|state| state.settings_command(earlier, version));
+        let command = Command::PutSettings { settings: Box::new(earlier), version: Some(version) };
         request.submit(0, command).await?;
         request.ctx.wait_for(|state| (state.settings_version() > version).then_some(())).await;
     }

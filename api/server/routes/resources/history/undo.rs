@@ -16,7 +16,6 @@ use crate::routes::plane::events::newest_matches;
 use crate::routes::reply;
 use crate::routes::resources::apply::apply_undo;
 use crate::routes::resources::followed_hosts;
-use crate::routes::versioned;
 
 /// How far back the changes of one object are searched for a version.
 const CHANGES_MAX: usize = 10_000;
@@ -254,9 +253,7 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
     }
     match (before, present) {
         (Some(before), _) => put_back(state, name, before, std::slice::from_ref(event)),
-        (None, Some(created))
-            if after.is_some_and(|object| versioned::can_come_back(state, name, object)) =>
-        {
+        (None, Some(created)) if after.is_some_and(|object| can_come_back(object)) => {
             let expect = Expect::Version(created.meta.version);
             Ok(Reversed { change: Change::Delete { kind, name: name.clone(), expect }, uid: None })
         }
@@ -274,7 +271,7 @@ fn is_same(present: &Object, earlier: &Object) -> bool {
     (now.uid, now.version) == (then.uid, then.version) || has_same_fields
 }
 
-pub(in crate::routes) fn can_come_back(_: &State, _: &Name, object: &Object) -> bool {
+fn can_come_back(object: &Object) -> bool {
     match &object.spec {
         Spec::Project(_) | Spec::Secret(_) => false,
         Spec::File(File { content }) => !Revision::is_summary(content),

@@ -20,7 +20,7 @@ use serde_json::json;
 
 use crate::support::{Fixture, name, serve};
 
-/// Makes two tests of each line: a trigger, its cause, and a part of its message.
+/// Makes a test of each line: a trigger, its cause, and a part of its message.
 macro_rules! causes {
     ($($trigger:literal: $cause:ident => $text:literal,)+) => {
         const CAUSED: &[&str] = &[$($trigger),+];
@@ -34,17 +34,31 @@ macro_rules! causes {
                 super::assert_listed(&fixture, $trigger).await;
             })+
         }
+    };
+}
 
+/// Makes a test for each built-in trigger whose alerts `apply` itself raised before 0.4.0.
+macro_rules! causes_in_old_logs {
+    ($($trigger:literal: $cause:ident,)+) => {
         mod outlasts_an_upgrade_if {
             $(#[tokio::test]
             async fn $cause() {
                 let fixture = super::fleet_at(super::level::PLANS - 1).await;
                 super::$cause(&fixture).await;
-                super::assert_fires(&fixture, $trigger, $text).await;
+                super::assert_fires(&fixture, $trigger, "").await;
                 super::assert_upgrade_changes_nothing(&fixture, $trigger).await;
             })+
         }
     };
+}
+
+causes_in_old_logs! {
+    "rscaler.backup-old": a_backup_fails,
+    "rscaler.disk-fills": a_disk_fills_up,
+    "rscaler.peer-lost": a_peer_has_no_session,
+    "rscaler.receiver-fails": a_receiver_refuses_a_message,
+    "rscaler.rule-fails": an_expression_fails,
+    "rscaler.scaling-fails": a_scaling_rule_has_no_data,
 }
 
 causes! {
@@ -80,11 +94,30 @@ async fn none_fires_without_a_cause() {
 
 #[tokio::test]
 async fn a_lasting_fault_adds_no_entry_and_ends_with_the_peers_report() {
-    for first_level in [level::PLANS - 1, level::FEATURE_LEVEL] {
-        let fixture = fleet_at(first_level).await;
-        a_peer_finds_a_fault_on_its_machine(&fixture).await;
-        assert_fires(&fixture, "rscaler.peer-unwell", "api.crt").await;
-        submit(&fixture, Command::UseLevel(level::FEATURE_LEVEL)).await;
+    let trigger = name("rscaler.peer-unwell");
+    let today = fleet().await;
+    a_peer_finds_a_fault_on_its_machine(&today).await;
+    assert_fires(&today, trigger.as_str(), "api.crt").await;
+    tokio::time::resume();
+
+    // Before 0.4.0, a peer stored only the alert, and no report.
+    let upgraded = fleet_at(level::PLANS - 1).await;
+    let active = today.handle.read(|state| state.alerts_of(&trigger).next()).unwrap();
+    let rscaler_model::Subject::Result { id, .. } = active.subject else { panic!("it has no id") };
+    let evaluation = Evaluation {
+        rule: (Kind::Trigger, trigger.clone()),
+        version: (0, 0),
+        at: upgraded.handle.read(|state| state.clock().wall),
+        health: RuleHealth::Ok,
+        present: vec![(id, active.alert)],
+        absent: Vec::new(),
+    };
+    submit(&upgraded, Command::Evaluated(vec![evaluation])).await;
+    assert_fires(&upgraded, trigger.as_str(), "api.crt").await;
+    assert_upgrade_changes_nothing(&upgraded, trigger.as_str()).await;
+
+    for fixture in [today, upgraded] {
+        pass_a_minute(&fixture).await;
         let applied = fixture.handle.applied();
         // Only the planner and the peer's reports run here, because nothing proposes ticks.
         for _ in 0..30 {
@@ -93,8 +126,7 @@ async fn a_lasting_fault_adds_no_entry_and_ends_with_the_peers_report() {
         assert_eq!(fixture.handle.applied(), applied);
         rscaler_server::report_findings(&fixture.handle, Vec::new()).await;
         pass_a_minute(&fixture).await;
-        assert_eq!(fixture.handle.read(|state| state.alerts_of(&name("rscaler.peer-unwell")).count()), 0);
-        tokio::time::resume();
+        assert_eq!(fixture.handle.read(|state| state.alerts_of(&trigger).count()), 0);
     }
 }
 
@@ -247,13 +279,15 @@ async fn a_scaling_rule_has_no_data(fixture: &Fixture) {
 
 /// Two hosts with nothing wrong, and the default receiver `page`.
 async fn fleet() -> Fixture {
-    fleet_at(level::FEATURE_LEVEL).await
+    let fixture = fleet_at(level::FEATURE_LEVEL).await;
+    tokio::spawn(rscaler_scheduler::planning::run(fixture.handle.clone()));
+    fixture
 }
 
+/// The same fleet without planners.
 async fn fleet_at(level: u16) -> Fixture {
     let handle = InMemoryEngine::start_at_first_level().await;
     handle.submit(Actor::System, Command::UseLevel(level)).await.unwrap();
-    tokio::spawn(rscaler_scheduler::planning::run(handle.clone()));
     let fixture = serve(handle, Default::default()).await;
     fixture.apply(FLEET).await;
     patch(&fixture, "settings", json!({"notify": ["page"]})).await;
@@ -286,6 +320,7 @@ async fn assert_upgrade_changes_nothing(fixture: &Fixture, trigger: &str) {
     assert!(fixture.handle.read(State::level_in_log) < level::PLANS);
     let before = fixture.handle.read(snapshot);
     submit(fixture, Command::UseLevel(level::FEATURE_LEVEL)).await;
+    tokio::spawn(rscaler_scheduler::planning::run(fixture.handle.clone()));
     pass_a_minute(fixture).await;
     assert_eq!(fixture.handle.read(snapshot), before);
 }

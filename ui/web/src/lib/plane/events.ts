@@ -81,11 +81,6 @@ export function valueText(value: unknown): string | null {
   return typeof value === "string" || line.length <= 40 ? line : JSON.stringify(value, null, 2);
 }
 
-/** Behind a proxy, a peer of 0.3.0 may answer, which sends only the message. */
-export function eventText({ text, message }: Event): string {
-  return text || message;
-}
-
 export const SEVERITY_TONES: Record<Schemas["EventSeverity"], Tone> = {
   info: "idle",
   ok: "ok",

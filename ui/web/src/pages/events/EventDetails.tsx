@@ -4,7 +4,7 @@ import type { Schemas } from "../../api/client";
 import { usePrefs } from "../../app/prefs";
 import { Words } from "../../components/parts";
 import { type Column, Table } from "../../components/Table";
-import { eventLinks, eventText, eventTitle, fieldText, valueText } from "../../lib/plane/events";
+import { eventLinks, eventTitle, fieldText, valueText } from "../../lib/plane/events";
 import { fullText } from "../../lib/time";
 import { EventLinks } from "./EventLinks";
 import { Undo } from "./Undo";
@@ -31,7 +31,7 @@ export function EventDetails({
     <Modal opened onClose={onClose} size={760} title={eventTitle(event)}>
       <div className="stack event">
         <p>
-          <Words text={eventText(event)} />
+          <Words text={event.text ?? ""} />
         </p>
         {changes.length > 0 && (
           <Table label="Changed fields" items={changes} id={(one) => one.pointer} columns={COLUMNS} />

@@ -15,7 +15,7 @@ import { ShowMore } from "../../components/ShowMore";
 import { type Column, Table } from "../../components/Table";
 import { isRelative, rangeIn } from "../../lib/graphs/range";
 import { BASE_PATH } from "../../lib/plane/basePath";
-import { EVENT_TYPES, eventText, eventTitle, SEVERITY_TONES } from "../../lib/plane/events";
+import { EVENT_TYPES, eventTitle, SEVERITY_TONES } from "../../lib/plane/events";
 import { actorOf } from "../../lib/plane/rights";
 import { EventDetails } from "./EventDetails";
 import { EventLinks } from "./EventLinks";
@@ -179,7 +179,7 @@ const columns = (open: (event: Event) => void): Column<Event>[] => [
       <button type="button" className="event-line" aria-haspopup="dialog" onClick={() => open(event)}>
         <span>
           <span className={`dot tone-${SEVERITY_TONES[event.severity ?? "info"]}`} style={{ marginRight: 8 }} />
-          <Words text={eventText(event)} />
+          <Words text={event.text ?? ""} />
         </span>
       </button>
     ),
