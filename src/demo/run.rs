@@ -546,7 +546,7 @@ impl Demo {
         if is_temporary {
             "ended; nothing is left behind".to_owned()
         } else {
-            let dir = welcome::quoted(&directory.path().display().to_string());
+            let dir = rscaler_util::shell::quote(&directory.path().display().to_string());
             format!("ended; `rscaler demo --dir {dir}` continues it")
         }
     }

@@ -3,6 +3,8 @@
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
+use rscaler_util::shell;
+
 use super::control::Status;
 use super::jvm::PROFILE;
 use super::seed::{CLUSTER, DEPLOY, LOAD, RELEASE, TRIGGER};
@@ -40,16 +42,16 @@ pub(super) fn text(
 
     push_line(&mut text, "\nIn another terminal:\n");
     if let Some(program) = program {
-        push_line(&mut text, &format!("  alias rscaler={}", quoted(&program.display().to_string())));
+        push_line(&mut text, &format!("  alias rscaler={}", shell::quote(&program.display().to_string())));
     }
     push_line(&mut text, &format!("  export RSCALER_API={}", urls.join(",")));
-    let token_file = quoted(&status.token_file.display().to_string());
+    let token_file = shell::quote(&status.token_file.display().to_string());
     push_line(&mut text, &format!("  export RSCALER_TOKEN=$(cat {token_file})"));
     text.push('\n');
 
     let host = status.hosts.first().map_or("web01", |host| host.name.as_str());
     let dir = if needs_dir {
-        format!("--dir {} ", quoted(&status.dir.display().to_string()))
+        format!("--dir {} ", shell::quote(&status.dir.display().to_string()))
     } else {
         String::new()
     };
@@ -109,19 +111,6 @@ pub(super) fn program_to_name(program: &Path) -> Option<PathBuf> {
     let is_on_path =
         first.is_some_and(|file| std::fs::canonicalize(file).ok() == std::fs::canonicalize(program).ok());
     if is_on_path { None } else { Some(program.to_owned()) }
-}
-
-/// Quotes a text as one word of POSIX shell.
-pub(super) fn quoted(text: &str) -> String {
-    if !text.is_empty() && text.chars().all(needs_no_quotes) {
-        text.to_owned()
-    } else {
-        format!("'{}'", text.replace('\'', r"'\''"))
-    }
-}
-
-fn needs_no_quotes(character: char) -> bool {
-    character.is_ascii_alphanumeric() || "_-./:,@%+=".contains(character)
 }
 
 #[cfg(test)]

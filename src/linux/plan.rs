@@ -1,5 +1,7 @@
 //! What a counter reads: its script, and the parsers for the output.
 
+use rscaler_util::shell;
+
 use crate::exclusions::Exclusions;
 use crate::groups::{self, Group};
 use crate::output::Output;
@@ -48,7 +50,8 @@ impl Plan {
             groups::chosen(&options.collect).filter(|group| !options.without.contains(&group.name)).collect();
         let beginning = beginning(&groups, &options);
         let file_systems = code(include_str!("filesystem.sh"));
-        let end = format!("excluded={}\n{file_systems}{}", quoted(&exclusions.on_host), compression::END);
+        let end =
+            format!("excluded={}\n{file_systems}{}", shell::quote(&exclusions.on_host), compression::END);
         Plan { options, exclusions, groups, beginning, end }
     }
 
@@ -177,11 +180,6 @@ pub(crate) fn code(source: &str) -> String {
     lines.flat_map(|line| [line, "\n"]).collect()
 }
 
-/// Quotes a text so that the shell reads it as one literal word.
-pub(crate) fn quoted(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
-}
-
 pub(crate) fn words(texts: impl Iterator<Item = impl AsRef<str>>) -> String {
-    texts.map(|text| quoted(text.as_ref())).collect::<Vec<_>>().join(" ")
+    texts.map(|text| shell::quote(text.as_ref())).collect::<Vec<_>>().join(" ")
 }

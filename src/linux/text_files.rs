@@ -1,10 +1,10 @@
 //! The metrics that other programs leave in files, as `text_files.sh` prints them.
 
 use rscaler_scrape::{Format, Scraped};
+use rscaler_util::shell;
 
 use crate::Options;
 use crate::output::{Output, number, quote};
-use crate::plan::quoted;
 use crate::samples::{SAMPLES_MAX, Samples};
 
 /// The default directories: that of Debian's package of node_exporter, and that of node_exporter's own example.
@@ -32,14 +32,14 @@ pub(crate) fn command(options: &Options) -> String {
         None => format!("text_files {}\n", DIRECTORIES.map(files_pattern).join(" ")),
         Some(given) => format!(
             "if path_answers {}; then text_files {}; else section textfile/hangs; fi\n",
-            quoted(given),
+            shell::quote(given),
             files_pattern(given)
         ),
     }
 }
 
 fn files_pattern(directory: &str) -> String {
-    format!(".{}/*.prom", quoted(directory.trim_end_matches('/')))
+    format!(".{}/*.prom", shell::quote(directory.trim_end_matches('/')))
 }
 
 pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {

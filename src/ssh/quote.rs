@@ -1,28 +1,17 @@
 //! Quotes text for shells, and creates random words.
 
-/// Quotes `text` as one word of POSIX shell. It may contain anything but NUL. Newlines are kept.
+/// Quotes `text` as one word for a host's POSIX shell. It may contain anything but NUL. Newlines are kept.
+///
+/// This uses only single quotes. `shlex` also writes `\"` between double quotes. In a locale such as GBK, bash takes that backslash as
+/// the second byte of a character, so the rest of the text would run as code.
 pub fn word(text: &str) -> String {
-    let mut out = String::with_capacity(text.len() + 2);
-    out.push('\'');
-    out.push_str(&text.replace('\'', "'\\''"));
-    out.push('\'');
-    out
+    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 /// Quotes `text` as one word on **one line**, for shells that read one line: each newline becomes `"$n"`, which
 /// [`BOOT`] has set.
 pub(super) fn line_word(text: &str) -> String {
-    let mut out = String::with_capacity(text.len() + text.len() / 8 + 2);
-    out.push('\'');
-    for c in text.chars() {
-        match c {
-            '\'' => out.push_str("'\\''"),
-            '\n' => out.push_str("'\"$n\"'"),
-            c => out.push(c),
-        }
-    }
-    out.push('\'');
-    out
+    word(text).replace('\n', "'\"$n\"'")
 }
 
 /// Reads exactly one line of shell code from stdin and runs it. All data is in that line and not in the command line, which
@@ -97,6 +86,11 @@ mod tests {
                 prop_assert_eq!(through_line(shell, &text), expected.as_bytes());
             }
         }
+    }
+
+    #[test]
+    fn no_backslash_of_ours_follows_a_character_of_several_bytes() {
+        assert_eq!(word("中'中\""), r#"'中'\''中"'"#);
     }
 
     #[test]

@@ -175,7 +175,7 @@ fn proxy_command(context: Option<&str>) -> Result<String, Failure> {
 
 /// Quotes text as one word for the shell that OpenSSH starts. `%` is doubled, because OpenSSH would expand it.
 fn quoted(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''").replace('%', "%%"))
+    rscaler_util::shell::quote(text).replace('%', "%%")
 }
 
 fn replace_by(mut command: Command) -> Done {
@@ -249,6 +249,6 @@ mod tests {
 
     #[test]
     fn a_program_is_one_word_for_the_shell_and_has_no_tokens_of_openssh() {
-        assert_eq!(quoted("/a b/it's 5%/rscaler"), r"'/a b/it'\''s 5%%/rscaler'");
+        assert_eq!(quoted("/a b/it's 5%/rscaler"), r#""/a b/it's 5%%/rscaler""#);
     }
 }

@@ -11,10 +11,11 @@ use std::fmt::Write as _;
 use std::sync::LazyLock;
 
 use rscaler_labels::{Labels, NAME};
+use rscaler_util::shell;
 
 use crate::history::StoredSeries;
 use crate::output::{Output, number, quote};
-use crate::plan::{code, quoted};
+use crate::plan::code;
 use crate::samples::Samples;
 
 pub(crate) const MATCHES: &str = "log_matches_total";
@@ -117,15 +118,19 @@ impl Logs {
                 log.pattern.strip_prefix("(?i)").map_or(("-cE", &*log.pattern), |rest| ("-ciE", rest));
             let progress = self.progress.get(log);
             let position = progress.map_or(&[][..], |progress| &progress.position);
-            let _ = write!(script, "log {} {options} {} && ", quoted(&log.name), quoted(pattern));
+            let _ = write!(script, "log {} {options} {} && ", shell::quote(&log.name), shell::quote(pattern));
             if log.file.is_empty() {
-                let _ = writeln!(script, "log_journal {} '{}'", quoted(&log.unit), cursor(position));
+                let _ = writeln!(script, "log_journal {} '{}'", shell::quote(&log.unit), cursor(position));
             } else {
                 let stamp = progress
                     .and_then(|progress| progress.stamp)
                     .map_or("-".to_string(), |stamp| stamp.to_string());
                 let position: String = position.iter().map(|part| format!(" {part}")).collect();
-                let _ = writeln!(script, "log_file {} {BYTES_AT_ONCE} {stamp}{position}", quoted(&log.file));
+                let _ = writeln!(
+                    script,
+                    "log_file {} {BYTES_AT_ONCE} {stamp}{position}",
+                    shell::quote(&log.file)
+                );
             }
         }
     }

@@ -24,10 +24,12 @@ use self::answer::Answer;
 use self::required::RequiredUnits;
 use self::restarts::{Restarts, ServiceChange};
 use self::unit::{Expected, Unit};
+use rscaler_util::shell;
+
 use crate::Options;
 use crate::history::{MINUTE_MS, StoredSeries};
 use crate::output::Output;
-use crate::plan::{code, quoted};
+use crate::plan::code;
 use crate::samples::Samples;
 
 pub(crate) const PROBLEM: &str = "systemd_unit_problem";
@@ -134,10 +136,10 @@ impl Units {
 
         let (patterns, names): (Vec<_>, Vec<_>) =
             options.units.iter().partition(|entry| entry.contains('*') && !self.has_few_members);
-        script.extend([SCRIPT.as_str(), "systemd ", &quoted(stamp)]);
+        script.extend([SCRIPT.as_str(), "systemd ", &shell::quote(stamp)]);
         for list in [names, patterns, Vec::from_iter(asked)] {
             let list: Vec<&str> = list.into_iter().map(String::as_str).collect();
-            script.extend([" ", &quoted(&list.join(" "))]);
+            script.extend([" ", &shell::quote(&list.join(" "))]);
         }
         script.push('\n');
         // The first reading of a service can't show a restart loop, so only known services are looked up.

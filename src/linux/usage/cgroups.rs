@@ -5,12 +5,13 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use rscaler_util::shell;
+
 use super::budget::{NameBudget, uses_much};
 use super::containers::{ContainerNames, Owner};
 use super::{CGROUP_CPU, CGROUP_MEMORY, columns};
 use crate::history::{MINUTE_MS, StoredSeries};
 use crate::output::number;
-use crate::plan::quoted;
 use crate::samples::Samples;
 
 /// At most this many cgroups have series.
@@ -253,7 +254,7 @@ impl Cgroups {
         let Some(first) = files.next() else { return };
         script.push_str("section cgroups\n(cd sys/fs/cgroup && exec grep -H -m 1 . --");
         for file in [first].into_iter().chain(files) {
-            script.extend([" ", &quoted(file)]);
+            script.extend([" ", &shell::quote(file)]);
         }
         script.push_str(")\n");
     }
