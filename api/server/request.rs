@@ -164,11 +164,11 @@ impl Request {
     }
 
     /// A path parameter that names an object. If it is not a valid name, there is no such object.
-    pub(crate) fn name(&self, index: usize, kind: impl std::fmt::Display) -> Result<Name, Problem> {
+    pub(crate) fn name(&self, index: usize, kind: Kind) -> Result<Name, Problem> {
         let text = self.param(index);
         Name::new(text).map_err(|_| {
             let shown: String = text.chars().take(80).collect();
-            Problem::not_found(kind, shown)
+            Problem::not_found(kind.noun(), shown)
         })
     }
 
@@ -450,7 +450,7 @@ fn parse_tag(tag: &str) -> Option<u64> {
 
 /// The error for an object that does not exist.
 pub(crate) fn missing(kind: Kind, name: &Name) -> Problem {
-    Problem::not_found(kind, name)
+    Problem::not_found(kind.noun(), name)
 }
 
 /// The labels to store: those of the document, and the present ones that only the API may set. The document may contain

@@ -8,7 +8,6 @@ use rscaler_types::Kind;
 pub(crate) use rscaler_types::did_you_mean;
 use serde_json::Value;
 
-use crate::objects::kind;
 use crate::output::printable;
 
 async fn similar_names(client: &Client, kinds: &[Kind], name: &str) -> Option<String> {

@@ -50,9 +50,6 @@ pub struct Usage {
     pub if_empty: Use,
     /// Whether the script falls back on a default that is not empty, as with `${name:-/tmp}`.
     pub has_default: bool,
-    /// The result of release 0.3.0's analysis, for both the unset and the empty case. A script that this result allowed may get a
-    /// warning, but must not be refused.
-    pub released: Use,
     /// Whether the script was not parsed, so that only its text was searched.
     pub is_guessed: bool,
 }
@@ -72,10 +69,9 @@ pub async fn examine_shell(script: &str, name: &str) -> Usage {
     if !script.contains(name) {
         return Usage::default();
     }
-    let released = frozen::use_in_shell(script, name).into();
     match child::analyse(script).await {
-        Some(usages) => Usage { released, ..usages.get(name).copied().unwrap_or_default() },
-        None => guessed(script, name, released),
+        Some(usages) => usages.get(name).copied().unwrap_or_default(),
+        None => guessed(script, name, frozen::use_in_shell(script, name).into()),
     }
 }
 
@@ -84,9 +80,9 @@ pub fn guess(script: &str, name: &str) -> Usage {
     guessed(script, name, frozen::use_in(script, name).into())
 }
 
-fn guessed(script: &str, name: &str, released: Use) -> Usage {
+fn guessed(script: &str, name: &str, found: Use) -> Usage {
     let has_default = seems_to_have_default(script, name);
-    Usage { if_unset: released, if_empty: released, has_default, released, is_guessed: true }
+    Usage { if_unset: found, if_empty: found, has_default, is_guessed: true }
 }
 
 /// Looks for the usual forms of shells, Python, Ruby, Perl and JavaScript.

@@ -197,7 +197,7 @@ async fn a_default_is_a_value_that_the_environment_would_replace() {
 }
 
 #[tokio::test]
-async fn a_script_that_the_parser_cannot_read_keeps_its_released_verdict() {
+async fn a_script_that_the_parser_cannot_read_is_searched() {
     for script in [
         "ls $dir; fi",
         "ls $dir 99999999999>file",

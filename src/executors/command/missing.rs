@@ -1,6 +1,4 @@
 //! Keeps a script from running without a result that it uses. In a shell, `rm -rf /srv/$release` would go on with an empty text.
-//!
-//! A script is refused only if release 0.3.0 refused it, too. Otherwise it runs with a warning.
 
 use std::collections::BTreeMap;
 
@@ -65,7 +63,7 @@ impl Missing {
             if usage.if_empty < Use::Required {
                 continue;
             }
-            if request.is_strict && usage.released == Use::Unguarded {
+            if request.is_strict {
                 return Err(ResultError::Empty { name: name.clone() });
             }
             warnings.push(format!("warning: {}", describe_empty(name)));
@@ -94,12 +92,10 @@ impl Missing {
             if usages.iter().any(|usage| is_refused(*usage, rules)) {
                 return Err(ResultError::Absent { reason: why.clone() });
             }
-            if usages.iter().all(|usage| usage.if_unset == Use::None && usage.released == Use::None) {
+            if usages.iter().all(|usage| usage.if_unset == Use::None) {
                 continue;
             }
-            if rules.defaults.contains_key(name) || usages.iter().any(|usage| usage.if_unset != Use::None) {
-                warnings.push(rules.warning_of_missing(name, why));
-            }
+            warnings.push(rules.warning_of_missing(name, why));
             request.env.extend(rules.defaults.get(name).map(|default| (name.clone(), default.clone())));
         }
         Ok(warnings)
@@ -114,12 +110,12 @@ fn describe_empty(name: &str) -> String {
 fn is_refused(usage: Usage, rules: &ResultRules) -> bool {
     if rules.is_job {
         // A job trusts a guard only if the script was parsed, and the guard also works with `set -u`.
-        return usage.released != Use::None && (usage.is_guessed || usage.if_unset >= Use::Tested);
+        return usage.if_unset >= if usage.is_guessed { Use::Guarded } else { Use::Tested };
     }
-    !rules.runs_without_results && usage.released == Use::Unguarded && usage.if_unset >= Use::Required
+    !rules.runs_without_results && usage.if_unset >= Use::Required
 }
 
-/// Warns of empty parameters that a strict script reads in a way for which no start is refused. Nobody sees the plan of a webhook's run.
+/// Warns of empty parameters that a strict script reads. The API refuses such a start, but a stored schedule or trigger can still make one.
 pub(super) async fn empty_parameters(
     request: &Request,
     parameters: &[Parameter],
@@ -130,7 +126,7 @@ pub(super) async fn empty_parameters(
         let is_empty = matches!(given.get(name), Some(Argument::Text(text)) if text.is_empty());
         if request.is_strict && is_empty && default.is_none() {
             let usage = examine(&request.script, name).await;
-            if usage.if_empty == Use::Unguarded && usage.released < Use::Tested {
+            if usage.if_empty == Use::Unguarded {
                 warnings.push(format!("warning: the script reads the parameter `{name}`, which is empty"));
             }
         }
@@ -154,7 +150,7 @@ mod tests {
             ("ls /srv/$dir", true, None),
             ("ls /srv/$dir", false, Some(1)),
             ("tail -n +$(($dir + 1))", true, None),
-            ("tail -n +$((dir + 1))", true, Some(1)),
+            ("tail -n +$((dir + 1))", true, None),
             (r#"[ -n "$dir" ] && echo a | grep "$dir""#, true, Some(0)),
             ("echo ${dir:-} '$dir'", true, Some(0)),
         ] {
@@ -171,7 +167,7 @@ mod tests {
             (r#"[ -z "$dir" ] || ls /srv/$dir"#, None, Some(1)),
             (r#"[ -z "${dir:-}" ] || ls /srv/$dir"#, Some(1), Some(1)),
             ("#!/usr/bin/python3\nos.getenv('dir', 'a')", None, Some(1)),
-            ("echo $((dir + 1))", Some(1), Some(1)),
+            ("echo $((dir + 1))", None, None),
             ("echo '$dir'", Some(0), Some(0)),
         ] {
             for (is_job, expected) in [(true, in_job), (false, elsewhere)] {

@@ -320,8 +320,10 @@ fn refuse_outdated(request: &Request, plan: &Plan) -> Result<(), Problem> {
             continue;
         }
         let Changed { kind, name, .. } = changed;
-        conflicts
-            .push(format!("{kind} `{name}` was changed after version {read_at}, which the document carries"));
+        conflicts.push(format!(
+            "{} `{name}` was changed after version {read_at}, which the document carries",
+            kind.noun()
+        ));
         for difference in difference(name, before.as_ref(), after.as_ref())? {
             let now = short_value(difference.before.as_ref());
             let wanted = short_value(difference.after.as_ref());

@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use rscaler_command::{Change, Expect};
-use rscaler_model::{Counter, CounterSource, Kind, Name, Object, Parse, Spec};
+use rscaler_model::{Action, Counter, CounterSource, Kind, Name, Object, Parse, Spec};
 use serde_json::Value;
 
 use super::credentials::Sealer;
 use super::documents::Wanted;
 use super::kinds::DocumentType;
-use super::{mbean_names, overlap, secret, surprises, token, user};
+use super::{mbean_names, overlap, secret, token, user};
 use crate::context::Context;
 use crate::request::{Request, Seed};
 use rscaler_types::Problem;
@@ -62,8 +62,10 @@ pub(super) async fn prepare(
         Fields::Ready(spec) => {
             check_parse(&spec, existing)?;
             let overlap = spec.get::<Counter>().and_then(|counter| overlap_of(ctx, beside, name, counter));
-            let mut warnings = surprises::warnings(&spec);
-            warnings.iter_mut().for_each(|warning| *warning = format!("{} `{name}`: {warning}", spec.kind()));
+            let mut warnings = Vec::new();
+            for warning in spec.get::<Action>().map(Action::playbook_warnings).unwrap_or_default() {
+                warnings.push(format!("action `{name}`: {warning}"));
+            }
             warnings.extend(mbean_names::warning(&spec).into_iter().chain(overlap));
             Ok(Prepared { spec, keeps: false, token: None, warnings })
         }

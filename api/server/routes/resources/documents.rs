@@ -94,7 +94,7 @@ pub(super) fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
             }
         };
         if let Some(first) = seen.get_mut(&(kind, name.clone())) {
-            let twice = format!("{kind} `{name}` is given twice");
+            let twice = format!("{} `{name}` is given twice", kind.noun());
             // Report both places, so that users do not have to search for the other one.
             if let Some(first) = Option::take(first) {
                 errors.push(FieldError::new(format!("/{first}/name"), twice.clone()));

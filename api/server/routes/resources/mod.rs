@@ -21,7 +21,6 @@ mod removed_hosts;
 pub(crate) mod scripts;
 mod secret;
 mod ssh_keys;
-mod surprises;
 mod target_group_warnings;
 mod token;
 mod user;

@@ -242,7 +242,7 @@ async fn of_node(request: Request) -> Answer {
 
 async fn of_jvm(request: Request) -> Answer {
     let node = request.name(0, Kind::Node)?;
-    let jvm = request.name(1, "jvm")?;
+    let jvm = request.name(1, Kind::JvmProfile)?;
     let counter = request.name(2, Kind::Counter)?;
     samples(&request, &counter, Some(jvm.to_string()), |state, _| places_with_name(&request, state, &node))
         .await

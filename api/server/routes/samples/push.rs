@@ -257,7 +257,7 @@ impl<'s, 'a> Places<'s, 'a> {
 }
 
 fn unknown(kind: Kind, text: &str) -> String {
-    format!("there is no {kind} `{text:.80}`")
+    format!("there is no {} `{text:.80}`", kind.noun())
 }
 
 /// For `crate::fuzz`: deserializing without copying must give the same samples as the usual way.

@@ -194,28 +194,21 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
     let fixture = start().await;
     fixture.seed().await;
     let playbook = "kind: action, name: site, type: ansible, playbook: '[]'";
-    let fabric = "kind: action, name: site, type: fabric, fabfile: pass, tasks: [deploy]";
     let policy = "{kind: action, name: grow, type: deploy-node, provider: demo, ssh_profile: ops}\n---\n\
                   {kind: scaling-policy, name: web, cluster: web, min: 1, max: 4, deploy: grow";
     fixture.apply("{kind: counter, name: backlog, type: query, query: 'sum(queue)', clusters: [web]}").await;
     let total = "{type: target, counter: backlog, value: 5}";
-    let nightly = "{type: schedule, cron: '0 0 * * *', min: 2}";
     let target = "{type: target, counter: queue, value: 5}";
     let patch = "kind: action, name: patch, type: command, script";
     let paced = "{kind: job, name: roll, cluster: web, batch: 2";
     let patches = "steps: [{action: patch}]}";
     let with_key = "steps: [{script: date, result: key, secret: true}, {action: patch}]}";
-    let idle = "{type: step, counter: queue, op: '<', threshold: 1, remove: 1}";
     let reading = |script: &str, dir: &str| {
         format!("{{{patch}: '{script}'}}\n---\n{paced}, parameters: [{{name: dir{dir}}}], {patches}")
     };
     for (document, warning) in [
         (format!("{{{playbook}, batch: 1}}"), Some("write `serial`")),
         (format!("{{{playbook}, max_failures: 50%}}"), Some("write `max_fail_percentage`")),
-        (format!("{{{fabric}, canary: 1}}"), Some("one host at a time and stops at the first failure")),
-        (format!("{{{fabric}, canary: 1, fab: each}}"), None),
-        (format!("{policy}, rules: [{nightly}]}}"), Some("apply at once")),
-        (format!("{policy}, rules: [{target}, {idle}]}}"), Some("shrinks only while")),
         (format!("{policy}, rules: [{total}]}}"), Some("is a total")),
         (format!("{policy}, rules: [{target}]}}"), None),
         (format!("{{{patch}: reboot}}"), None),

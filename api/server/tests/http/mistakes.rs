@@ -305,7 +305,7 @@ async fn a_wrong_field_is_pointed_at() {
             "samples",
             json!({"samples": [{"counter": "queue", "node": "web09", "v": 1}]}),
             "/samples/0/node",
-            "no node `web09`",
+            "no host `web09`",
         ),
         (
             "samples",

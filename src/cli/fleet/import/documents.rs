@@ -90,10 +90,7 @@ impl Import {
     /// Adds a line to the report if the name of an object differs from the wanted one in more than its case.
     pub(super) fn report_if_renamed(&mut self, kind: Kind, wanted: &str, name: &Name) {
         if !name.as_str().eq_ignore_ascii_case(wanted) {
-            let has_accents = lowercase_without_accents(wanted) != wanted.to_lowercase();
-            let earlier =
-                if has_accents { "; 0.1.0 imported it with `-` for each accented letter" } else { "" };
-            self.differences.push(format!("{kind} {wanted} is now named {name}{earlier}"));
+            self.differences.push(format!("{kind} {wanted} is now named {name}"));
         }
     }
 

@@ -77,9 +77,6 @@ pub(super) async fn run(
             Kind::Dashboard,
             &args.name.as_ref().map_or_else(|| field(&dashboard, "name"), Name::to_string),
         );
-        if args.name.is_none() {
-            import.differences.extend(earlier_name(&field(&dashboard, "title"), &name));
-        }
         dashboard["cluster"] = json!(args.cluster);
         import.add_as::<Dashboard>(&name, dashboard).map_err(|why| failure_in(file, why))?;
         import.left_out.extend(left_out.iter().map(|note| format!("{name}: {} ({})", note.what, note.place)));
@@ -114,17 +111,6 @@ async fn convert_on_peer(
     Ok(serde_json::from_value(answer)?)
 }
 
-/// Returns a warning if version 0.1.0 imported this dashboard under another name, because `apply` would then add a second copy.
-fn earlier_name(title: &str, name: &Name) -> Option<String> {
-    let title = title.to_ascii_lowercase();
-    let words: Vec<&str> =
-        title.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
-    let mut earlier = words.join("-");
-    earlier.truncate(Name::BYTES_MAX);
-    (!earlier.is_empty() && earlier != name.as_str())
-        .then(|| format!("{name}: 0.1.0 imported it as {earlier}. To replace that one, add --name {earlier}"))
-}
-
 fn advice(JobOffer { asked, stored }: &JobOffer) -> String {
     match stored {
         Some(job) => format!(
@@ -143,16 +129,4 @@ fn read(file: &Path) -> anyhow::Result<Value> {
     ensure!(bytes.len() <= BYTES_MAX, "it has more than 8 MiB");
     let json = serde_json::from_str(&rscaler_util::text::decode(&bytes)?);
     json.map_err(|why| anyhow::anyhow!("this is not JSON: {why}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_dashboard_that_the_first_release_named_differently_gets_a_warning() {
-        let warning = |title, name| earlier_name(title, &Name::new(name).ok()?);
-        assert!(warning("Köln / Web", "koln-web").is_some_and(|text| text.ends_with("--name k-ln-web")));
-        assert_eq!(warning("Node Exporter Full", "node-exporter-full"), None);
-    }
 }

@@ -22,7 +22,7 @@ pub(super) fn warnings(state: &State, changes: &[Change], uids: &[Option<u64>]) 
         warnings.push(one.as_ref().and_then(|(kind, name, loss)| {
             let others = unreported.remove(loss)? - 1;
             let more = if others > 0 { format!(". The same holds for {others} more") } else { String::new() };
-            Some(format!("{kind} `{name}` {loss}{more}"))
+            Some(format!("{} `{name}` {loss}{more}", kind.noun()))
         }));
     }
     warnings

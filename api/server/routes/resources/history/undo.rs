@@ -85,7 +85,7 @@ pub(super) async fn undo(mut request: Request) -> Answer {
             Ok(Reversed { change, uid }) => {
                 changes.push(change);
                 uids.push(uid);
-                objects.push(format!("{kind} `{name}`"));
+                objects.push(format!("{} `{name}`", kind.noun()));
             }
             Err(why) => left.push(unchanged(&request, kind, &name, &why)),
         }
@@ -95,7 +95,7 @@ pub(super) async fn undo(mut request: Request) -> Answer {
     {
         changes.push(deletion);
         uids.push(None);
-        objects.push(format!("{} `{host}`", Kind::Node));
+        objects.push(format!("host `{host}`"));
     }
     let of_packs: Vec<Option<String>> = request
         .ctx
@@ -156,7 +156,7 @@ fn unchanged(request: &Request, kind: Kind, name: &Name, why: &Irreversible) -> 
         version: version.unwrap_or(0),
         diff: Vec::new(),
         token: None,
-        warnings: vec![format!("{kind} `{name}` stays as it is: {why}")],
+        warnings: vec![format!("{} `{name}` stays as it is: {why}", kind.noun())],
     }
 }
 
@@ -193,7 +193,8 @@ async fn of_object(
     let most = if version.is_some() { CHANGES_MAX } else { 1 };
     let changes_this_object = |_: &State, event: &Event| event.kind.changed_object() == Some((kind, name));
     let events = newest_matches(request, None, most, changes_this_object).await?;
-    let last = events.first().ok_or_else(|| Problem::not_found(format!("history of {kind}"), name))?;
+    let noun = kind.noun();
+    let last = events.first().ok_or_else(|| Problem::not_found(format!("history of {noun}"), name))?;
     let change = match version {
         None => request.ctx.handle().read(|state| reverse(state, kind, name, last)),
         Some(version) => {
@@ -201,11 +202,11 @@ async fn of_object(
             let mut found = versions(&events, version)
                 .filter(|(event, ..)| batch.as_ref().is_none_or(|batch| batch.contains(&event.id)));
             let Some((_, earlier, since)) = found.next() else {
-                return Err(Problem::not_found(format!("version {version} in the history of {kind}"), name));
+                return Err(Problem::not_found(format!("version {version} in the history of {noun}"), name));
             };
             if found.any(|(_, other, _)| other.meta.uid != earlier.meta.uid) {
                 return Err(Problem::conflict(format!(
-                    "{kind} `{name}` was deleted and created again, and had a version {version} each time: \
+                    "{noun} `{name}` was deleted and created again, and had a version {version} each time: \
                      add --change with its number from `rscaler history {kind} {name}`"
                 )));
             }

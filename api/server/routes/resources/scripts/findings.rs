@@ -63,7 +63,7 @@ fn finding(question: &Question, usage: Usage) -> Option<Finding> {
     if !is_real {
         return None;
     }
-    let is_refusal = question.may_refuse && usage.released >= Use::Tested;
+    let is_refusal = question.refuses;
     let (message, advice) = if is_refusal { refusal(question) } else { warning(question) };
     Some(Finding { hazard, message, advice, is_refusal })
 }

@@ -31,8 +31,8 @@ pub(super) struct Question {
     pub(super) hazard: Hazard,
     pub(super) variable: String,
     pub(super) script: Script,
-    /// Whether release 0.3.0 checked this script for this hazard, and refused it if the hazard was real.
-    pub(super) may_refuse: bool,
+    /// Whether the request is refused if the hazard is real. Otherwise it gets a warning.
+    pub(super) refuses: bool,
 }
 
 /// The script of a step. It shares its text with the state.
@@ -80,7 +80,7 @@ impl ScriptStep<'_> {
     }
 
     fn question(&self, hazard: Hazard, variable: &str) -> Question {
-        Question { hazard, variable: variable.to_string(), script: self.script.clone(), may_refuse: false }
+        Question { hazard, variable: variable.to_string(), script: self.script.clone(), refuses: false }
     }
 }
 
@@ -158,8 +158,8 @@ pub(super) fn empty_parameters<'a>(future: &Future<'a>, job: &'a Job, with: &Arg
             }
             let hazard = if is_given { Hazard::EmptyParameter } else { Hazard::UnsetParameter };
             let is_in_step = step.script.saved_action.is_none() && step.script.file.is_none();
-            let may_refuse = is_in_step && (is_given || !all_results.contains(name.as_str()));
-            questions.push(Question { may_refuse, ..step.question(hazard, name) });
+            let refuses = is_in_step && (is_given || !all_results.contains(name.as_str()));
+            questions.push(Question { refuses, ..step.question(hazard, name) });
         }
     }
     questions

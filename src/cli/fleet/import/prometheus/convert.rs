@@ -50,12 +50,8 @@ pub(super) fn convert(files: &Files, args: &RulesArgs, existing: &Existing) -> I
             Err(why) => converter.import.left_out.push(format!("{}: {name}: {why}", rule.place)),
         }
     }
-    let Converter { names, mut import, .. } = converter;
+    let mut import = converter.import;
     import.differences.extend(noted.into_iter().map(|(note, rules)| format!("{note}: {}", some_of(&rules))));
-    for (kind, names) in names.superseded(&files.rules, &args.clusters) {
-        let names = names.join(" ");
-        import.differences.push(format!("an earlier import has made {kind}s that are now needless; after `apply`, run: rscaler delete {kind} {names}"));
-    }
     import
 }
 

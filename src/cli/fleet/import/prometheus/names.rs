@@ -33,22 +33,6 @@ impl<'a> Names<'a> {
         Names { existing, cluster, given: BTreeSet::new(), numbers: BTreeMap::new() }
     }
 
-    /// Returns the objects that an earlier release imported from these rules for these clusters, and that this import does not replace.
-    pub(super) fn superseded(&self, rules: &[Rule], clusters: &[Name]) -> Vec<(Kind, Vec<&str>)> {
-        let mut superseded = Vec::new();
-        for kind in [Kind::Trigger, Kind::Counter] {
-            let old = self.existing.iter().filter(|(key, object)| {
-                key.0 == kind && is_of_earlier_import(object, clusters) && !self.given.contains(*key)
-            });
-            let ours = old.filter(|(_, object)| rules.iter().any(|rule| is_made_of(object, rule)));
-            let names: Vec<&str> = ours.map(|((_, name), _)| name.as_str()).collect();
-            if !names.is_empty() {
-                superseded.push((kind, names));
-            }
-        }
-        superseded
-    }
-
     /// Reserves a name for a rule, such as `host-down-page.web`. The returned flag is false if another object has the usual name.
     pub(super) fn take(&mut self, kind: Kind, rule: &Rule) -> Result<(Name, bool), InvalidName> {
         let wanted =
@@ -89,19 +73,6 @@ impl<'a> Names<'a> {
 
 fn numbered_key(kind: Kind, wanted: &str, number: usize) -> (Kind, String) {
     (kind, shortened(if number == 1 { wanted.to_string() } else { format!("{wanted}-{number}") }))
-}
-
-/// Whether the object has the form that an earlier release imported, and is only for these clusters.
-fn is_of_earlier_import(object: &Value, clusters: &[Name]) -> bool {
-    match object["clusters"].as_array() {
-        Some(all) => object["type"] == "query" && all.iter().all(|cluster| is_among(cluster, clusters)),
-        None => is_among(&object["cluster"], clusters),
-    }
-}
-
-/// Returns whether the cluster is one of `clusters`. An empty list stands for all clusters.
-fn is_among(cluster: &Value, clusters: &[Name]) -> bool {
-    clusters.is_empty() || clusters.iter().any(|name| cluster == name.as_str())
 }
 
 fn rule_name(object: &Value) -> &Value {
