@@ -163,6 +163,20 @@ mod tests {
     }
 
     #[test]
+    fn a_skipped_time_is_not_lost_if_the_clock_jumps_into_the_next_day() {
+        // At 01:00 UTC, the clock went from Saturday 23:00 to Sunday 00:00.
+        assert_eq!(
+            times("30 23 * * sat", "America/Nuuk", "2026-03-28T12:00:00Z", 1),
+            ["2026-03-29T01:00:00Z"]
+        );
+    }
+
+    #[test]
+    fn a_step_from_a_weekday_reaches_sunday() {
+        assert_eq!(times("0 0 * * mon/2", "UTC", "2026-03-28T12:00:00Z", 1), ["2026-03-29T00:00:00Z"]);
+    }
+
+    #[test]
     fn a_fixed_time_that_the_clock_repeats_comes_once() {
         // At 01:00 UTC, the clock went from 03:00 to 02:00.
         let found = times("30 2 * * *", "Europe/Madrid", "2026-10-24T12:00:00Z", 2);
