@@ -39,3 +39,4 @@ pub use context::Context;
 pub use routes::fleet::scaling_explanation::explain_scaling;
 pub use routes::hash_password;
 pub use routes::openapi;
+pub use routes::plane::public_key::{InvalidPublicKey, PublicKey};

@@ -23,6 +23,7 @@ mod diagnosis;
 #[doc(hidden)]
 pub mod fuzz;
 mod recordings;
+mod recovery_key;
 mod server;
 mod steadiness;
 mod telemetry;

@@ -251,13 +251,13 @@ async fn unlock(backup: &Path, key_file: &Path) -> Result<Unlocked, Failure> {
     let encrypted = encrypted.ok_or_else(|| {
         Failure::Failed("this backup was made without a recovery key: it needs --keyring, with a copy of a peer's file `keyring`".to_string())
     })?;
-    let bytes = rscaler_age::decrypt(&key, &encrypted).map_err(|error| {
+    let bytes = key.decrypt(&encrypted).map_err(|error| {
         Failure::Failed(format!(
             "this recovery key does not open the backup: {error}. Use the key that the control plane had at that time, or --keyring"
         ))
     })?;
     let keyring = peer::read_keyring(&bytes).map_err(anyhow::Error::from)?;
-    Ok(Unlocked { source: Box::new(source.whole()), keyring, recovery_key: Some(key.recipient().0) })
+    Ok(Unlocked { source: Box::new(source.whole()), keyring, recovery_key: Some(key.public().0) })
 }
 
 fn failed(error: peer::Error) -> Failure {

@@ -5,7 +5,6 @@ use std::io::{IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use rscaler_age::{Identity, KeyError};
 use rscaler_client::Client;
 use rscaler_model::secrets::Keyring;
 use rscaler_replication::engine::identity::is_taken;
@@ -13,6 +12,7 @@ use rscaler_replication::peer;
 use rscaler_types::{NewRecoveryKey, SavedKeyring, SavedRecoveryKey};
 use serde_json::json;
 
+use crate::recovery_key::{KeyError, RecoveryKey};
 use rscaler_cli::context::Where;
 use rscaler_cli::failure::{Done, Failure};
 use rscaler_cli::output::Format;
@@ -39,7 +39,7 @@ pub(crate) enum RecoveryKeyCommand {
 
 /// What opens a backup.
 pub(super) enum BackupKey {
-    Recovery(Identity),
+    Recovery(RecoveryKey),
     Keyring(Keyring),
 }
 
@@ -53,7 +53,7 @@ pub(crate) async fn run(at: &Where, format: Format, command: RecoveryKeyCommand)
             } else {
                 output::object(
                     format,
-                    &json!({"recovery_key": key.expose(), "public_key": key.recipient().to_string()}),
+                    &json!({"recovery_key": key.expose(), "public_key": key.public().to_string()}),
                 )?;
             }
             eprintln!(
@@ -69,9 +69,9 @@ pub(crate) async fn run(at: &Where, format: Format, command: RecoveryKeyCommand)
 }
 
 /// Makes a key, and gives the peers its public half.
-pub(super) async fn create(client: &Client, replace: bool) -> Result<Identity, Failure> {
-    let key = Identity::generate().map_err(|error| Failure::Failed(error.to_string()))?;
-    client.set_recovery_key(&NewRecoveryKey { public_key: key.recipient().to_string(), replace }).await?;
+pub(super) async fn create(client: &Client, replace: bool) -> Result<RecoveryKey, Failure> {
+    let key = RecoveryKey::generate();
+    client.set_recovery_key(&NewRecoveryKey { public_key: key.public().to_string(), replace }).await?;
     Ok(key)
 }
 
@@ -84,9 +84,7 @@ pub(super) async fn confirm(client: &Client, file: &Path) -> Done {
     }
     match BackupKey::read(file)? {
         BackupKey::Recovery(key) => {
-            client
-                .confirm_recovery_key(&SavedRecoveryKey { public_key: key.recipient().to_string() })
-                .await?;
+            client.confirm_recovery_key(&SavedRecoveryKey { public_key: key.public().to_string() }).await?;
             eprintln!("this recovery key opens new backups, whichever peers come and go");
         }
         BackupKey::Keyring(keyring) => {
@@ -114,7 +112,7 @@ impl BackupKey {
             Ok(keyring) => return Ok(BackupKey::Keyring(keyring)),
             Err(error) => error,
         };
-        let text = String::from_utf8_lossy(&bytes);
+        let text = rscaler_util::text::decode_lossy(&bytes);
         text.parse().map(BackupKey::Recovery).map_err(|error: KeyError| {
             // A zero byte suggests a keyring, because keyrings are binary files.
             Failure::Failed(if text.contains('\0') {

@@ -6,7 +6,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::FutureExt;
-use rscaler_age::Recipient;
 use rscaler_backups::Maker;
 use rscaler_handle::Handle;
 use rscaler_replication::engine::store::{SnapshotHandle, SpaceWatch, enough_bytes};
@@ -74,7 +73,7 @@ impl StreamedBackups {
     fn encrypted_keyring(&self) -> anyhow::Result<Option<Vec<u8>>> {
         let Some(key) = self.handle.read(|state| state.recovery_key().copied()) else { return Ok(None) };
         let keyring = self.handle.keyring().encode()?;
-        Ok(Some(rscaler_age::encrypt(&Recipient(key.public), &keyring)?))
+        Ok(Some(crate::recovery_key::encrypt(rscaler_server::PublicKey(key.public), &keyring)?))
     }
 
     fn stream(&self, snapshot: SnapshotHandle) -> Result<CopyStream, String> {

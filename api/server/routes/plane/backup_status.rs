@@ -1,11 +1,12 @@
 //! The state of the backups, with their issues.
 
-use rscaler_age::Recipient;
 use rscaler_planners::issues::Issue;
 use rscaler_planners::issues::finders::backups::{self, BackupPlan};
 use rscaler_planners::issues::wording::{self, Audience};
 use rscaler_state::{GoodBackup, State};
 use rscaler_types::{BackupPlanState, BackupStatus, DiagnosisFinding, MadeBackup, RecoveryKeyState};
+
+use super::public_key::PublicKey;
 
 pub(super) fn of(state: &State) -> BackupStatus {
     let observed = rscaler_observe::issues::backups::observe(state);
@@ -16,7 +17,7 @@ pub(super) fn of(state: &State) -> BackupStatus {
     status.problems = backups::find(&observed, state.clock().wall).iter().map(finding).collect();
     status.needs_key = backups::missing_key(&observed).is_some();
     status.recovery_key = state.recovery_key().map(|key| RecoveryKeyState {
-        public_key: Recipient(key.public).to_string(),
+        public_key: PublicKey(key.public).to_string(),
         created: key.created.into(),
         confirmed: key.is_confirmed,
     });

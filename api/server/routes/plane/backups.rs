@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use futures::StreamExt;
-use rscaler_age::Recipient;
 use rscaler_command::{Activity, BackupChange, Command};
 use warp::http::{HeaderValue, header};
 
 use super::backup_status;
+use super::public_key::PublicKey;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -109,8 +109,9 @@ async fn confirm_recovery_key(mut request: Request) -> Answer {
 }
 
 fn public_half(text: &str) -> Result<[u8; 32], Problem> {
-    let recipient = text.parse::<Recipient>();
-    recipient.map(|recipient| recipient.0).map_err(|error| Problem::field("/public_key", error.to_string()))
+    text.parse::<PublicKey>()
+        .map(|key| key.0)
+        .map_err(|error| Problem::field("/public_key", error.to_string()))
 }
 
 async fn resume(request: Request) -> Answer {

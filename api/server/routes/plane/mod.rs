@@ -7,6 +7,7 @@ pub(super) mod health;
 pub(crate) mod issues;
 pub(super) mod marks;
 pub(super) mod peers;
+pub(crate) mod public_key;
 pub(super) mod settings;
 pub(super) mod usage;
 pub(super) mod watch;

@@ -22,7 +22,6 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::Args;
 use rand::distr::{Alphanumeric, SampleString};
-use rscaler_age::Identity;
 use rscaler_client::{Client, Error};
 use rscaler_model::secrets::join_token::JoinToken;
 use rscaler_replication::engine::identity::is_taken;
@@ -35,6 +34,7 @@ use tokio::time::{Instant, sleep};
 use self::welcome::Welcome;
 use super::recovery_key;
 use crate::config::{Config, ENV_PREFIX, Layers, join_token_in};
+use crate::recovery_key::RecoveryKey;
 use rscaler_cli::connection;
 use rscaler_cli::context::{Context, Where};
 use rscaler_cli::failure::{Done, Failure};
@@ -399,7 +399,7 @@ async fn as_admin(place: &Context, config: &Config) -> Result<Option<(String, Cl
 #[derive(Default)]
 struct InitialSecrets {
     password: Option<String>,
-    recovery_key: Option<Identity>,
+    recovery_key: Option<RecoveryKey>,
 }
 
 /// Gives a control plane without users a recovery key, a backup plan and its first user.

@@ -1,9 +1,9 @@
 //! What `init` and `join` print: where the page is, how to log in, and the recovery key.
 
-use rscaler_age::Identity;
 use serde_json::json;
 
 use super::FIRST_USER;
+use crate::recovery_key::RecoveryKey;
 use rscaler_cli::failure::Done;
 use rscaler_cli::output;
 use rscaler_cli::output::Format;
@@ -16,7 +16,7 @@ pub(super) struct Welcome {
     /// The password of the first user, if that user was created just now.
     pub password: Option<String>,
     /// The key for the backups, if it was made just now.
-    pub recovery_key: Option<Identity>,
+    pub recovery_key: Option<RecoveryKey>,
     /// Whether the command line of this machine has a token.
     pub has_token: bool,
 }

@@ -1,7 +1,6 @@
 //! What the audit trail records of sensitive requests, and what it leaves out.
 
 use reqwest::Method;
-use rscaler_age::Identity;
 use rscaler_command::Progress;
 use rscaler_model::{Question, Timestamp};
 use serde_json::{Value, json};
@@ -77,7 +76,7 @@ async fn an_answer_to_a_script_is_recorded_without_its_text() {
 #[tokio::test]
 async fn a_new_recovery_key_and_the_trial_of_a_script_are_recorded() {
     let fixture = with_two_clusters().await;
-    let key = json!({"public_key": Identity::generate().unwrap().recipient().to_string()});
+    let key = json!({"public_key": rscaler_server::PublicKey([7; 32]).to_string()});
     let counter = json!({"name": "new", "type": "ssh", "script": "count-orders", "clusters": ["web"]});
     for (path, body, words) in [
         ("backups/recovery-key", key, "recovery key"),
