@@ -9,10 +9,8 @@ import { CLIENT, type RunningProvider, startProvider } from "./provider";
 const GROUPS = { staff: "readers", "cn=web,ou=teams": "web-team" };
 /** The pages of the menu, and the lists below them. */
 const PAGES = [
-  ..."/ /hosts /outputs /monitor /triggers /runs /tasks /run /jobs /schedules /sessions /peers /events /admin".split(
-    " ",
-  ),
-  ..."/dashboards /alerts /notifications /actions /scaling".split(" "),
+  ..."/ /outputs /monitor /triggers /runs /run /jobs /sessions /peers /events /admin".split(" "),
+  ..."/dashboards /alerts /notifications /jobs?kind=action /jobs?kind=schedule".split(" "),
   ..."clusters counters secrets maintenance-windows users users/ada settings"
     .split(" ")
     .map((path) => `/admin/${path}`),
@@ -263,7 +261,7 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await visit(page, "/admin/counters");
   await expect(page.getByRole("link", { name: "Last readings" })).toBeVisible();
   await expect(page.getByRole("link", { name: "Access" })).toHaveCount(0);
-  await visit(page, "/hosts");
+  await visit(page, "/");
   await expect(page.getByRole("table", { name: "Hosts" })).toContainText("web00");
   await expect(page.getByRole("table", { name: "Hosts" })).not.toContainText("db00");
   await page.getByRole("link", { name: "web00", exact: true }).click();

@@ -96,8 +96,7 @@ test("variables follow each other and the address, and only panels in sight are 
 
 test("a panel of the host's dashboard is shown large, and added to another", async ({ page }) => {
   await ask("POST", "dashboards", { name: "pinned" });
-  await logIn(page, "ada", 0, "/dashboards/built-in/host?from=-5m&var-node=web00");
-  await expect(page).toHaveURL(/\/hosts\/web00\?from=-5m$/);
+  await logIn(page, "ada", 0, "/hosts/web00?from=-5m");
   await expect(panel(page, "Memory")).toContainText("total");
   await accessible(page);
   await button(page, "Menu of Memory").click();
@@ -155,8 +154,7 @@ test("the admin of one cluster makes a trigger of a panel, and is told which clu
   await page.getByRole("textbox", { name: "Threshold" }).fill("100");
   await button(page, "Create trigger").click();
   await expect(page).toHaveURL(/triggers\/of-a-panel/);
-  await page.goto(`${peer(0)}/dashboards/built-in/cluster?var-cluster=theirs`);
-  await expect(page).toHaveURL(/\/clusters\/theirs/);
+  await page.goto(`${peer(0)}/clusters/theirs`);
   await expect(page.getByText("There is no such cluster")).toBeVisible();
   expect((await ask("DELETE", "triggers/of-a-panel")).ok).toBe(true);
 });

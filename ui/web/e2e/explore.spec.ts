@@ -119,12 +119,7 @@ test("a host's page marks its own firings once, in one request, until they are h
   await expect.poll(async () => (await ask("GET", "marks?node=web02", undefined, 0)).text()).toContain("marked");
   const asked: string[] = [];
   page.on("request", (request) => request.url().includes("/api/v1/marks") && asked.push(request.url()));
-  await logIn(
-    page,
-    "vera",
-    0,
-    "/dashboards/built-in/host?var-cluster=web&var-node=web02&from=-5m&refresh=off&marks=firing",
-  );
+  await logIn(page, "vera", 0, "/hosts/web02?from=-5m&refresh=off&marks=firing");
   const mark = (panel: string) => page.getByRole("region", { name: panel, exact: true }).locator(".marks > *");
   await expect(mark("CPU")).toHaveCount(1);
   await expect(page.getByRole("region", { name: "Memory", exact: true })).toContainText("total");

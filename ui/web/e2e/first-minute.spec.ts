@@ -117,7 +117,7 @@ test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async (
   await expect(services).toContainText("Now watched: postgresql, redis.");
   await expect(services).toContainText("postgresql can't be read yet: grant it the role pg_monitor");
 
-  await page.goto(`${peer(0)}/hosts`);
+  await page.goto(`${peer(0)}/`);
   await expect(page.getByRole("table", { name: "Hosts" }).getByRole("meter")).toHaveCount(3);
   await page.getByRole("button", { name: "CPU" }).click();
   await expect(page).toHaveURL(/sort=-CPU/);

@@ -174,9 +174,8 @@ test("a JVM that does not answer says so, and may not be looked into by all", as
   await accessible(page);
 });
 
-test("the graphs of a JVM include its own counters, also at their old address", async ({ page }) => {
-  await logIn(page, "vera", 0, "/monitor?node=web00&jvm=shop");
-  await expect(page).toHaveURL(/\/jvms\/shop\?view=graphs$/);
+test("the graphs of a JVM include its own counters", async ({ page }) => {
+  await logIn(page, "vera", 0, "/nodes/web00/jvms/shop?view=graphs");
   await page.locator(".graphs").scrollIntoViewIfNeeded();
   await expect(page.getByRole("link", { name: "threads", exact: true })).toBeVisible();
   await expect(page.getByRole("link", { name: "load", exact: true })).toHaveCount(0);

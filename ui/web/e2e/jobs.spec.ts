@@ -56,7 +56,7 @@ test("a schedule is written with a preview, shows all mistakes at once, and is r
 test("an action is run from the list, its failed host comes first, and a search finds the run", async ({ page }) => {
   const script = 'echo "pelican $RSCALER_NODE"; test "$RSCALER_NODE" != web01';
   expect((await ask("POST", "actions", { name: "picky", type: "command", script }, 0)).ok).toBe(true);
-  await logIn(page, "ada", 0, "/actions");
+  await logIn(page, "ada", 0, "/jobs?kind=action");
   await page.getByRole("link", { name: "Run picky" }).click();
   await page.getByText("All hosts", { exact: true }).click();
   await page.getByRole("button", { name: /Run on all \d+ hosts/ }).click();

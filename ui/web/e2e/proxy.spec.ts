@@ -24,7 +24,7 @@ test("the page works under the sub-path of a proxy, and never leaves it", async 
   await expect(screen).toContainText("42 apples");
   expect((await context.cookies()).map((cookie) => cookie.path)).toEqual(["/rscaler", "/rscaler"]);
 
-  await page.goto(`${PROXY}/clusters`);
+  await page.goto(`${PROXY}/`);
   await expect(page.getByRole("link", { name: "web", exact: true })).toBeVisible();
   await live(page);
   await ask("PUT", "clusters/later", {});

@@ -30,7 +30,7 @@ const PAGES: [string, string, string | RegExp][] = [
   ["triggers", "/triggers", "Triggers"],
   ["trigger", "/triggers/busy", "busy"],
   ["runs", "/runs", "Runs"],
-  ["tasks", "/tasks?node=web00", "web00"],
+  ["tasks", "/hosts/web00?view=history", "web00"],
   ["new-run", "/run", "Run a command"],
   ["jobs", "/jobs", "Jobs"],
   ["events", "/events", "Audit log"],
@@ -235,8 +235,7 @@ test("a trigger is seen to wait, to fire and to recover, and is tested against t
 });
 
 test("a host is found by its words, and shows its health, graphs, runs and outputs", async ({ page }) => {
-  await logIn(page, "ada", 0, "/admin/nodes");
-  await expect(page).toHaveURL(`${peer(0)}/`);
+  await logIn(page, "ada", 0, "/");
   const hosts = page.getByRole("table", { name: "Hosts" });
   await expect(hosts.locator("tr.closed")).toHaveCount(3);
   await page.getByLabel("Filter").fill("web01 127.0");

@@ -1,9 +1,7 @@
 import type { UseQueryOptions } from "@tanstack/react-query";
 import { type ComponentType, lazy } from "react";
-import { Navigate, useLocation } from "react-router";
 import type { IconName } from "../components/Icon";
 import type { Findable } from "../lib/navigation/find";
-import { type Destination, movedTo } from "../lib/navigation/moved";
 import type { Need } from "../lib/plane/rights";
 import { useArrival } from "./TypedAhead";
 
@@ -73,10 +71,3 @@ export function later<M>(load: () => Promise<M>, pick: (module: M) => ComponentT
   });
 }
 
-/** Redirects from the old path of a page to its new one. */
-export function moved(destination: Destination): ComponentType {
-  return function Moved() {
-    const { search } = useLocation();
-    return <Navigate replace to={movedTo(destination, search)} />;
-  };
-}

@@ -1,5 +1,4 @@
-import { moved, type Page } from "../app/page";
-import { MOVED } from "../lib/navigation/moved";
+import type { Page } from "../app/page";
 import { page as actions } from "./actions/page";
 import { page as admin } from "./admin/page";
 import { page as clusters } from "./clusters/page";
@@ -47,7 +46,6 @@ export const PAGES: Page[] = [
   events,
   outputs,
   admin,
-  { routes: Object.entries(MOVED).map(([path, to]) => ({ path, Content: moved(to) })) },
 ];
 
 export const MENU = PAGES.flatMap((page) => page.menu ?? []);

@@ -1,4 +1,5 @@
-import { around, searchOf } from "../graphs/range";
+import { KINDS, type Kind } from "../../api/kinds";
+import { around, type Range, searchOf } from "../graphs/range";
 
 const name = encodeURIComponent;
 
@@ -12,6 +13,20 @@ export function incidentPath(id: number): string {
 export function pathWith(path: string, params: Record<string, string | null | undefined>): string {
   const given = Object.entries(params).filter((entry): entry is [string, string] => Boolean(entry[1]));
   return given.length > 0 ? `${path}?${new URLSearchParams(given)}` : path;
+}
+
+/** The kinds that are listed on a page of their own. */
+const OWN_LISTS: Partial<Record<Kind, string>> = {
+  node: "/",
+  trigger: "/triggers",
+  job: "/jobs?kind=job",
+  schedule: "/jobs?kind=schedule",
+  dashboard: "/dashboards",
+};
+
+/** The page that lists the objects of a kind. */
+export function listPath(kind: Kind): string {
+  return OWN_LISTS[kind] ?? `/admin/${KINDS[kind].path}`;
 }
 
 /** The first page, with its hosts narrowed by these filters. */
@@ -41,6 +56,20 @@ export function jvmPath(place: { node: string; jvm: string }): string {
 
 export function clusterPath(cluster: string): string {
   return `/clusters/${name(cluster)}`;
+}
+
+interface GraphsPlace {
+  cluster: string;
+  node?: string | null | undefined;
+  jvm?: string | null | undefined;
+}
+
+/** The page with all graphs of a JVM, a host or a cluster. */
+export function graphsPath({ cluster, node, jvm }: GraphsPlace, range: Range): string {
+  if (node && jvm) {
+    return `${jvmPath({ node, jvm })}&${searchOf(range)}`;
+  }
+  return `${node ? hostPath(node) : clusterPath(cluster)}?${searchOf(range)}`;
 }
 
 export const SET_UP_SCALING = "/scaling/+new";

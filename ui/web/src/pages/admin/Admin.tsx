@@ -5,6 +5,7 @@ import { objects } from "../../api/queries";
 import { useRights } from "../../api/rights";
 import { Head, Section } from "../../components/parts";
 import { countText } from "../../lib/graphs/value";
+import { listPath } from "../../lib/navigation/paths";
 import { needToRead } from "../../lib/plane/rights";
 import { ApplyButton } from "./Apply";
 import { isSession } from "./Objects";
@@ -41,7 +42,7 @@ function KindRow({ kind }: { kind: Kind }) {
   const items = (query.data ?? []) as unknown as Document[];
   const count = items.filter((one) => kind !== "token" || !isSession(one)).length;
   return (
-    <Link to={`/admin/${KINDS[kind].path}`} className="kind">
+    <Link to={listPath(kind)} className="kind">
       <span>{KINDS[kind].title}</span>
       <span className="quiet num push">{query.data ? countText(count) : ""}</span>
     </Link>

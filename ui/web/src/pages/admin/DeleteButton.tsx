@@ -10,6 +10,7 @@ import { say, sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
 import { DONE } from "../../components/editor/Unsaved";
 import { consequences } from "../../components/mutes/EndWindow";
+import { listPath } from "../../lib/navigation/paths";
 import { isActive } from "../../lib/triggers/maintenance";
 
 /** A cluster takes the hosts of its inventory along. Deleting an active mute ends it, and that may start commands. */
@@ -51,7 +52,7 @@ export function DeleteButton({
       const headers: Record<string, string> = version ? { "if-match": `"${version}"` } : {};
       await send("DELETE", `/api/v1/${path}/${encodeURIComponent(name)}`, undefined, headers);
       say(`${name} is deleted.`);
-      void navigate(`/admin/${path}`, DONE);
+      void navigate(listPath(kind), DONE);
     } catch (problem) {
       onDelete?.(false);
       sayProblem(problem);

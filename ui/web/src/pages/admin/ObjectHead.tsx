@@ -6,7 +6,7 @@ import { useRights } from "../../api/rights";
 import { HistoryButton } from "../../components/HistoryButton";
 import { Empty, Head } from "../../components/parts";
 import { placeOf } from "../../lib/navigation/menu";
-import { scalingPath } from "../../lib/navigation/paths";
+import { listPath, scalingPath } from "../../lib/navigation/paths";
 import { needToChange } from "../../lib/plane/rights";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 import { MENU } from "..";
@@ -17,8 +17,8 @@ export const NEW = "+new";
 
 /** The way to the list of a kind: its entry in the menu, and the list itself if that has another name. */
 export function crumbsOf(kind: Kind): { to: string; text: string }[] {
-  const list = { to: `/admin/${KINDS[kind].path}`, text: KINDS[kind].title };
-  const entry = placeOf(MENU, list.to) ?? list;
+  const list = { to: listPath(kind), text: KINDS[kind].title };
+  const entry = placeOf(MENU, `/admin/${KINDS[kind].path}`) ?? list;
   return entry.text === list.text ? [entry] : [entry, list];
 }
 

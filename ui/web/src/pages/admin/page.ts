@@ -2,6 +2,7 @@ import type { Schemas } from "../../api/client";
 import { KINDS, type Kind } from "../../api/kinds";
 import { objects } from "../../api/queries";
 import { later, type Page, things } from "../../app/page";
+import { listPath } from "../../lib/navigation/paths";
 import { needToRead } from "../../lib/plane/rights";
 
 const all = () => import(".");
@@ -21,8 +22,8 @@ export const page: Page = {
     },
     { to: "/admin", text: "All configuration", tabOf: "/peers", more: "administration apply YAML" },
   ],
-  found: Object.entries(KINDS).map(([kind, { path, title }]) => ({
-    to: `/admin/${path}`,
+  found: Object.entries(KINDS).map(([kind, { title }]) => ({
+    to: listPath(kind as Kind),
     text: title,
     what: "list",
     needs: needToRead(kind as Kind),

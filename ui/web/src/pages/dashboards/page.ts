@@ -1,6 +1,6 @@
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
-import { later, moved, type Page, things } from "../../app/page";
+import { later, type Page, things } from "../../app/page";
 import {
   BUILT_IN_TITLES,
   builtInPath,
@@ -20,7 +20,6 @@ export const page: Page = {
     { path: "/dashboards/:name", Content: later(all, (m) => m.DashboardPage) },
     { path: "/dashboards/:name/edit", Content: later(editor, (m) => m.EditDashboard) },
     { path: builtInPath(":name"), Content: later(all, (m) => m.BuiltInPage) },
-    { path: "/admin/dashboards", Content: moved("/dashboards") },
     { path: "/admin/dashboards/:name", Content: later(all, (m) => m.FromAdmin) },
   ],
   menu: [{ to: "/dashboards", text: "Dashboards", icon: "dashboard", key: "d", more: "panels" }],

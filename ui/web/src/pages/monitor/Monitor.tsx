@@ -1,6 +1,6 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { Link, Navigate } from "react-router";
+import { Link } from "react-router";
 import { objects } from "../../api/queries";
 import { actionsOf, GraphCard } from "../../components/graph/GraphCard";
 import { GraphButtons } from "../../components/graph/GraphMenu";
@@ -14,10 +14,9 @@ import { Icon } from "../../components/Icon";
 import { Empty, Head, NotLoaded } from "../../components/parts";
 import { Choice } from "../../components/promql/Choice";
 import { isReadOn, unitsOf } from "../../lib/fleet/fleet";
-import { searchOf } from "../../lib/graphs/range";
 import type { Stack } from "../../lib/graphs/stack";
 import { UNITS } from "../../lib/graphs/value";
-import { movedTo, placePage } from "../../lib/navigation/moved";
+import { graphsPath } from "../../lib/navigation/paths";
 import type { Query } from "../../lib/promql/address";
 import { likelyTitle, likelyUnit } from "../../lib/promql/builder";
 import { exploredIn } from "../../lib/promql/explored";
@@ -55,11 +54,6 @@ export function Monitor() {
   const clusters = lists.clusters.data;
   const nodes = lists.nodes.data;
   const fleet = counters && clusters && nodes && { counters, clusters, nodes };
-  const { params } = view;
-  const isOfPlace = (params.get("node") || params.get("cluster")) && !params.get("counter");
-  if (isOfPlace && (!params.has("q") || params.get("tab") === "counters")) {
-    return <Navigate replace to={movedTo(placePage, String(params))} />;
-  }
   const failed = Object.values(lists).find((one) => one.error);
   return (
     <>
@@ -147,10 +141,7 @@ function OfCounter({ focus, queries, view }: { focus: Focus; queries: Query[]; v
   const { counter, agg, ...place } = focus;
   const context = { ...useGraphContext(view, place), agg };
   const graph = useGraph(counter, context, true);
-  const all = movedTo(
-    placePage,
-    `cluster=${place.cluster}&node=${place.node ?? ""}&jvm=${place.jvm ?? ""}&${searchOf(view.range)}`,
-  );
+  const all = graphsPath(place, view.range);
   const name = `${counter.name}${agg === "rate" ? "-per-second" : ""}`;
   return (
     <>
