@@ -435,7 +435,7 @@ mod tests {
                     json!({"name": "c", "type": "ssh", "script": "x", "parse": "numbers", "clusters": []}),
                 ),
                 "/parse",
-                "number, pairs, json, nagios, prometheus",
+                "number, pairs, json, nagios, metrics",
             ),
             (
                 errors::<Trigger>(json!({"name": "t", "cluster": "web", "steps": [],

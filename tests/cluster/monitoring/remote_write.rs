@@ -3,7 +3,7 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use rscaler_test_support::plane::{Plane, free_address};
 use rscaler_test_support::tools::program;
@@ -11,12 +11,11 @@ use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs prometheus"]
-async fn prometheus_fills_the_push_counters_that_have_the_names_of_its_metrics() {
+async fn prometheus_fills_a_remote_write_counter() {
     let plane = Plane::start(1).await;
     plane.apply(
         "{kind: cluster, name: web}\n---\n{kind: node, name: web01, cluster: web, hostname: 127.0.0.1}\n---\n\
-         {kind: counter, name: up, type: push, clusters: [web]}\n---\n\
-         {kind: counter, name: go_gc_duration_seconds, type: push, clusters: [web]}",
+         {kind: counter, name: agents, type: remote-write, keep: [up, go_gc_duration_seconds]}",
     );
     let address = free_address();
     let file = plane.path("prometheus.yaml");
@@ -38,15 +37,14 @@ async fn prometheus_fills_the_push_counters_that_have_the_names_of_its_metrics()
         .spawn()
         .expect("scripts/test tools installs Prometheus");
     let series = until("the series to arrive", Duration::from_secs(90), || async {
-        let found = plane.get("series?node=web01").await.unwrap()["items"].as_array().unwrap().clone();
-        if found.len() == 6 { Ok(found) } else { Err(found) }
+        let url = format!("http://{}/prometheus/api/v1/series?match[]={{node='web01'}}", plane.peers[0].api);
+        let response = reqwest::Client::new().get(url).bearer_auth(&plane.token).send().await.unwrap();
+        let found = response.json::<Value>().await.unwrap()["data"].as_array().unwrap().clone();
+        let sent: Vec<Value> = found.into_iter().filter(|series| series["job"] == "self").collect();
+        if sent.len() == 6 { Ok(sent) } else { Err(sent) }
     })
     .await;
-    let up = series.iter().find(|series| series["counter"] == "up").unwrap();
-    let labels = format!(r#"job="self",port="{}""#, address.rsplit_once(':').unwrap().1);
-    assert_eq!((&up["instance"], &up["last"][1]), (&json!(format!("{{{labels}}}")), &json!(1.0)));
-    assert!(
-        series.iter().any(|series| series["instance"] == format!(r#"{{{labels},quantile="0.5"}}"#)),
-        "{series:?}"
-    );
+    assert!(series.iter().all(|series| series["instance"] == json!(address)), "{series:?}");
+    assert!(series.iter().any(|series| series["__name__"] == "up"), "{series:?}");
+    assert!(series.iter().any(|series| series["quantile"] == "0.5"), "{series:?}");
 }

@@ -125,7 +125,12 @@ impl Release {
 
     /// Checks what no answer shows: sealed values, passwords and tokens, and that the interrupted task does not run again.
     async fn works_in(&self, plane: &mut Plane) {
-        let applied = plane.post("apply?dry_run=true", json!(self.documents)).await.unwrap();
+        let mut documents = self.documents.clone();
+        // A password from a file was stored as an encrypted copy, which an export shows in this way.
+        for document in documents.iter_mut().filter(|document| document["password"].get("file").is_some()) {
+            document["password"] = json!({"set": true});
+        }
+        let applied = plane.post("apply?dry_run=true", json!(documents)).await.unwrap();
         let changes = applied["changes"].as_array().unwrap();
         assert_eq!(changes.len(), self.documents.len());
         let changed = changes.iter().filter(|change| change["effect"] != "unchanged");

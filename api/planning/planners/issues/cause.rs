@@ -64,7 +64,8 @@ causes! {
     ///
     /// `reader` is that trigger.
     QueryFails { why: String, reader: Name } => Readings, Warning, "cluster", RuleFails;
-    /// A peer repeatedly refuses samples that an agent sends by remote write, or no counter accepts any of them.
+    /// A peer repeatedly refuses samples that an agent sends by remote write, or no counter covers its hosts. Or the agent sends the
+    /// metric of a `push` counter, and no counter stores it, or a trigger still reads the silent `push` counter.
     SamplesLost { loss: SampleLoss } => Readings, Warning, "remote-write", SamplesLost;
     /// A `linux` counter names a log file that exists on no host.
     LogMissing { log: String, file: String } => Readings, Warning, "log-missing";

@@ -408,10 +408,11 @@ pub fn advice(issue: &Issue) -> String {
             format!("`rscaler counters try {name} --cluster {cluster}` reads it now")
         }
         Cause::SamplesLost { loss } if loss.is_unwanted => {
-            "store it: `echo '{kind: counter, name: agents, type: remote-write}' | rscaler apply -f -`".into()
+            "let a counter of type remote-write cover its hosts. If there is none: \
+             `echo '{kind: counter, name: agents, type: remote-write}' | rscaler apply -f -`".into()
         }
         Cause::SamplesLost { .. } => {
-            "remove the cause at the sender, or raise the limit that the reason names".into()
+            "correct what the reason names: the sender, a counter or a limit".into()
         }
         Cause::LogMissing { .. } | Cause::UnitMissing { .. } => {
             format!("if it is misspelt: `rscaler edit counter {name}`")

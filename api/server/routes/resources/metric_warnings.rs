@@ -293,6 +293,14 @@ fn conditions_of(action: &Action) -> Vec<&str> {
     }
 }
 
+/// Whether an expression of an object selects a metric by its name.
+pub(crate) fn selects_metric(name: &Name, spec: &Spec, metric: &str) -> bool {
+    let expressions =
+        Reader::of(name, spec).map_or_else(|| other_expressions(spec), |reader| reader.expressions);
+    let candidates = expressions.into_iter().filter(|expression| expression.contains(metric));
+    candidates.flat_map(metrics_of).any(|selected| selected.metric == metric)
+}
+
 /// The metrics that an expression selects by name, except those that rscaler itself makes.
 fn metrics_of(expression: &str) -> Vec<Selected> {
     let Ok(query) = Query::parse(expression) else { return Vec::new() };

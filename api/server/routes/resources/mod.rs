@@ -42,6 +42,7 @@ pub(crate) use difference::revised_fields;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use fuzz::fuzz_documents;
 pub(crate) use kinds::describe_kinds;
+pub(crate) use metric_warnings::selects_metric;
 pub(crate) use token::{derive_secret, token_text};
 pub use user::hash_password;
 pub(crate) use user::{check_password, seal_password, verify_password};

@@ -22,7 +22,7 @@ use rscaler_types::{FieldError, LabelledSample, LabelledSamples, Problem, Resour
 ///
 /// It is enough for a full batch with long names.
 const BATCH_BYTES_MAX: usize = 4 << 20;
-pub(super) const INSTANCE_BYTES_MAX: usize = 200;
+const INSTANCE_BYTES_MAX: usize = 200;
 /// Maximum number of errors that are reported for one batch.
 const ERRORS_MAX: usize = 100;
 

@@ -78,8 +78,7 @@ pub(super) async fn write(
     let writer = Writer { keys, sender, is_backlog, now, latest };
     let mut written = Written { total: NOTHING, repeated: 0, commands: 0 };
     while !rows.is_empty() {
-        let Prepared { batch, sent, ends, left_out, late } =
-            handle.read(|state| writer.prepare(state, &mut rows));
+        let Prepared { batch, sent, left_out, late } = handle.read(|state| writer.prepare(state, &mut rows));
         add(&mut written.total, left_out);
         if sent.is_empty() {
             continue;
@@ -100,7 +99,6 @@ pub(super) async fn write(
             let usual = if sender == Sender::Json { NOT_KEPT } else { "samples were stored before" };
             not_kept = Some(lost.or(late).unwrap_or_else(|| usual.to_string()));
         }
-        let accepted = accepted.saturating_sub(ends);
         let no_new_series = full.map(|full| full.to_string());
         add(&mut written.total, SamplesPushed { accepted, dropped, not_kept, no_new_series, ..NOTHING });
     }
@@ -130,8 +128,6 @@ struct Prepared {
     batch: SampleBatch,
     /// The rows that the command contains.
     sent: Vec<Row>,
-    /// How many of the rows only mark the end of a series without labels. They do not count as samples.
-    ends: u32,
     /// The rows that were left out because their time is too old or too far in the future.
     left_out: SamplesPushed,
     /// The first row that the store will refuse, and why.
@@ -148,8 +144,7 @@ impl Writer<'_> {
         let oldest = self.now.saturating_sub(keep_ms);
         let raw_since = store.raw_since();
         let batch = SampleBatch { source, keys: Vec::new(), rows: Vec::with_capacity(capacity) };
-        let mut out =
-            Prepared { batch, sent: Vec::with_capacity(capacity), ends: 0, left_out: NOTHING, late: None };
+        let mut out = Prepared { batch, sent: Vec::with_capacity(capacity), left_out: NOTHING, late: None };
         let mut finder = SeriesFinder { store, target: None };
         let mut looked_up = 0;
         let mut new = HashMap::<KeyRef<'_>, u32, RandomState>::default();
@@ -158,13 +153,7 @@ impl Writer<'_> {
             let Some(row) = rows.split_off_first() else { break };
             let key = self.keys[row.series];
             let id = finder.id(key);
-            let is_end = row.value.is_nan() && key.target().is_none();
-            if is_end
-                && (id.is_none()
-                    || !store.marks_ends()
-                    || !(oldest.max(raw_since)..=self.latest).contains(&row.at))
-                || self.leave_out(row, (oldest, raw_since), &mut out.left_out)
-            {
+            if self.leave_out(row, (oldest, raw_since), &mut out.left_out) {
                 continue;
             }
             // Look for late samples before the write. Afterwards, a sample that was sent again can't be distinguished from one that was
@@ -189,7 +178,6 @@ impl Writer<'_> {
             });
             out.batch.rows.push(SampleRow { series, at: row.at, value: row.value });
             out.sent.push(*row);
-            out.ends += u32::from(is_end);
             if key_bytes >= SampleBatch::KEY_BYTES_MAX {
                 break;
             }
@@ -235,8 +223,7 @@ impl Writer<'_> {
         rows.iter().find_map(|row| {
             let key = self.keys[row.series];
             let Some(id) = store.id(key) else { return Some(NOT_KEPT.to_string()) };
-            let is_stored = row.value.is_nan() && key.target().is_none()
-                || store.latest(id).is_some_and(|sample| is_same_sample(row, sample))
+            let is_stored = store.latest(id).is_some_and(|sample| is_same_sample(row, sample))
                 || store
                     .window(id, row.at, row.at.saturating_add(1))
                     .into_iter()

@@ -4,7 +4,10 @@ use rscaler_server::context::Limits;
 
 use crate::support::{Answer, Fixture, OPERATOR, start, start_with};
 
-/// Sends one sample of the counter `queue`.
+pub(crate) const AGENTS: &str = "{kind: counter, name: agents, type: remote-write}";
+const WEB01: &[(&str, &str)] = &[("instance", "web01:9100")];
+
+/// Sends one sample of the metric `queue`.
 pub(crate) async fn write(fixture: &Fixture, labels: &[(&str, &str)], value: f64) -> Answer {
     let labels = [&[("__name__", "queue")], labels].concat();
     write_series(fixture, &labels, &[(jiff::Timestamp::now().as_millisecond(), value)]).await
@@ -38,16 +41,102 @@ pub(crate) async fn write_series(
 async fn the_label_host_names_the_node_if_no_other_does() {
     let fixture = start().await;
     fixture.seed().await;
+    fixture.apply(AGENTS).await;
     for labels in
         [[("host", "web01"), ("collector", "load")], [("host", "shop.example.org"), ("instance", "web02")]]
     {
         let answer = write(&fixture, &labels, 1.0).await.json();
         assert_eq!(answer["accepted"], 1, "{answer}");
     }
-    for (node, instance) in [("web01", r#"{collector="load"}"#), ("web02", r#"{host="shop.example.org"}"#)] {
-        let series = fixture.get(&format!("/api/v1/series?node={node}")).await.json();
-        assert_eq!(series["items"][0]["instance"], instance, "{series}");
+    let nodes = fixture.get("/prometheus/api/v1/label/node/values").await.json();
+    assert_eq!(nodes["data"], serde_json::json!(["web01", "web02"]));
+}
+
+#[tokio::test]
+async fn the_metric_of_a_push_counter_is_refused_and_reported_until_another_counter_stores_it() {
+    for other_counter in [
+        "type: push, clusters: [web]",
+        "type: remote-write, keep: [load]",
+        "type: remote-write, clusters: [db]",
+        "type: remote-write, metric_relabel_configs: [{action: drop, source_labels: [__name__], regex: queue}]",
+    ] {
+        let fixture = fleet("queue").await;
+        fixture.apply(&format!("{{kind: counter, name: other, {other_counter}}}")).await;
+        let answer = write(&fixture, WEB01, 1.0).await;
+        assert_eq!(answer.status, 400, "{other_counter}");
+        // An agent spreads its metrics over several requests.
+        write_metric(&fixture, "load").await;
+        for text in [answer.text(), losses(&fixture).await.remove(0)] {
+            assert!(text.contains("`queue`") && text.contains("counter of type remote-write"), "{text}");
+        }
+        assert!(fixture.get("/api/v1/series?counter=queue").await.each("node").is_empty());
+
+        fixture.apply(AGENTS).await;
+        assert_eq!(write(&fixture, WEB01, 1.0).await.status, 200);
+        assert_eq!(losses(&fixture).await, [""; 0], "{other_counter}");
     }
+}
+
+#[tokio::test]
+async fn a_trigger_that_still_reads_a_silent_push_counter_is_reported() {
+    for (metric, counter, condition) in [
+        ("queue", "queue", "cluster: web, when: [{counter: queue, op: '>', threshold: 4}]"),
+        ("node_MemFree", "node_memfree", "expr: node_memfree < 4"),
+    ] {
+        let fixture = fleet(counter).await;
+        fixture.apply(AGENTS).await;
+        fixture.apply(&format!("{{kind: trigger, name: low, {condition}}}")).await;
+        assert_eq!(write_metric(&fixture, metric).await.status, 200);
+        let text = losses(&fixture).await.concat();
+        assert!(text.contains(&format!("trigger `low` still reads counter `{counter}`")), "{text}");
+
+        fixture.apply(&format!("{{kind: trigger, name: low, expr: {metric} < 4}}")).await;
+        write_metric(&fixture, metric).await;
+        assert_eq!(losses(&fixture).await, [""; 0], "{metric}");
+    }
+}
+
+#[tokio::test]
+async fn a_push_counter_that_a_program_fills_may_have_the_name_of_an_agents_metric() {
+    let fixture = fleet("queue").await;
+    fixture.apply(AGENTS).await;
+    fixture
+        .apply("{kind: trigger, name: long, cluster: web, when: [{counter: queue, op: '>', threshold: 4}]}")
+        .await;
+    let samples = serde_json::json!({"samples": [{"counter": "queue", "node": "web01", "v": 1}]});
+    assert_eq!(fixture.post("/api/v1/samples", samples).await.status, 200);
+    write(&fixture, WEB01, 1.0).await;
+    assert!(!reports_loss(&fixture).await);
+}
+
+#[tokio::test]
+async fn a_filter_may_leave_out_metrics_but_an_agent_that_no_counter_covers_is_reported() {
+    let fixture = fleet("queue").await;
+    fixture.apply("{kind: counter, name: agents, type: remote-write, keep: [load]}").await;
+    assert_eq!(write(&fixture, WEB01, 1.0).await.status, 400);
+    fixture.send(reqwest::Method::DELETE, "/api/v1/counters/queue", serde_json::Value::Null).await;
+    assert_eq!(write(&fixture, WEB01, 1.0).await.status, 200);
+    assert!(!reports_loss(&fixture).await);
+
+    fixture.apply("{kind: counter, name: agents, type: remote-write, clusters: [db]}").await;
+    write(&fixture, WEB01, 1.0).await;
+    assert!(losses(&fixture).await.concat().contains("covers cluster `web`"));
+}
+
+/// Two clusters, the host `web01`, and a `push` counter for its cluster.
+async fn fleet(push_counter: &str) -> Fixture {
+    let fixture = start().await;
+    let documents = format!(
+        "[{{kind: cluster, name: web}}, {{kind: cluster, name: db}}, {{kind: node, name: web01, cluster: web, hostname: 127.0.0.1}},
+          {{kind: counter, name: {push_counter}, type: push, clusters: [web]}}]"
+    );
+    fixture.apply(&documents).await;
+    fixture
+}
+
+async fn write_metric(fixture: &Fixture, metric: &str) -> Answer {
+    let labels = [&[("__name__", metric)], WEB01].concat();
+    write_series(fixture, &labels, &[(jiff::Timestamp::now().as_millisecond(), 1.0)]).await
 }
 
 #[tokio::test]
@@ -122,6 +211,12 @@ async fn host_of(fixture: &Fixture, instance: &str, server: &str) -> String {
 }
 
 async fn reports_loss(fixture: &Fixture) -> bool {
-    let troubles = fixture.get("/api/v1/troubles").await.json();
-    troubles["items"].as_array().unwrap().iter().any(|trouble| trouble["cause"] == "remote-write")
+    !losses(fixture).await.is_empty()
+}
+
+/// The messages about lost samples in the list of problems.
+async fn losses(fixture: &Fixture) -> Vec<String> {
+    let listed = fixture.get("/api/v1/troubles").await.json();
+    let losses = listed["items"].as_array().unwrap().iter().filter(|issue| issue["cause"] == "remote-write");
+    losses.map(|issue| issue["message"].as_str().unwrap().to_string()).collect()
 }

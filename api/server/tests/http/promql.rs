@@ -405,31 +405,11 @@ async fn the_index_finds_what_a_scan_of_every_series_finds() {
 async fn a_backlog_arrives_whole_in_any_order() {
     let (fixture, now) = fleet().await;
     let samples: Vec<_> = (1..=1440).rev().map(|back| (now - back * 15_000, 1.0)).collect();
-    // The counter `queue` is of type push.
     for part in [&samples[900..], &samples[100..900], &samples[..100]] {
-        let answer =
-            send(&fixture, OPERATOR, ["depth", "queue node=web01"].map(|text| series(text, part))).await;
+        let answer = send(&fixture, OPERATOR, [series("depth", part)]).await;
         assert_eq!(answer.status, 200, "{}", answer.text());
     }
     assert_eq!(query(&fixture, VIEWER, "count_over_time(depth[1d])", now).await, [" 1440"]);
-    let stored = fixture.get("/api/v1/nodes/web01/counters/queue/samples?from=-1d").await.json();
-    assert_eq!(stored["series"][0]["points"].as_array().unwrap().len(), 1440);
-}
-
-#[tokio::test]
-async fn an_agent_ends_the_series_of_a_push_counter_only_for_promql() {
-    let fixture = start().await;
-    fixture.seed().await;
-    let now = fixture.handle.read(|state| state.clock().wall.0) / 1000 * 1000;
-    let written = write(&fixture, OPERATOR, [series("queue node=web01", &[(now - 2000, 4.0)])]).await;
-    let ended = write(&fixture, OPERATOR, [series("queue node=web01", &[(now - 1000, STALE)])]).await;
-    assert_eq!([&written["accepted"], &ended["accepted"], &ended["dropped"]], [1, 0, 0]);
-    assert_eq!(query(&fixture, VIEWER, "queue", now - 1500).await, ["queue cluster=web node=web01 4"]);
-    assert_eq!(query(&fixture, VIEWER, "queue", now).await, [""; 0]);
-    let sample = json!([now - 2000, 4.0]);
-    assert_eq!(fixture.get("/api/v1/series?counter=queue").await.json()["items"][0]["last"], sample);
-    let stored = fixture.get("/api/v1/nodes/web01/counters/queue/samples").await.json();
-    assert_eq!(stored["series"][0]["points"], json!([sample]));
 }
 
 #[tokio::test]

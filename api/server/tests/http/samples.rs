@@ -257,18 +257,8 @@ async fn a_full_batch_is_taken_and_a_larger_one_is_not() {
     assert!(late.not_kept.as_deref().unwrap().starts_with("samples/0 is too late"), "{late:?}");
 }
 
-/// Writes samples of `queue` at these times for each of `instances`.
+/// Writes samples of `depth` at these times for each of `instances`.
 async fn remote_write(fixture: &Fixture, token: &str, instances: &[&str], times: &[i64]) -> Answer {
-    remote_write_of(0.0, fixture, token, instances, times).await
-}
-
-async fn remote_write_of(
-    value: f64,
-    fixture: &Fixture,
-    token: &str,
-    instances: &[&str],
-    times: &[i64],
-) -> Answer {
     let field = |number: u32, bytes: &[u8]| {
         let mut out = Vec::new();
         prost::encoding::bytes::encode(number, &bytes.to_vec(), &mut out);
@@ -278,13 +268,13 @@ async fn remote_write_of(
         |name: &str, value: &str| field(1, &[field(1, name.as_bytes()), field(2, value.as_bytes())].concat());
     let sample = |at: &i64| {
         let mut sample = Vec::new();
-        prost::encoding::double::encode(1, &value, &mut sample);
+        prost::encoding::double::encode(1, &0.0, &mut sample);
         prost::encoding::int64::encode(2, at, &mut sample);
         field(2, &sample)
     };
     let samples: Vec<u8> = times.iter().flat_map(sample).collect();
     let series = |host: &&str| {
-        field(1, &[label("__name__", "queue"), label("instance", host), samples.clone()].concat())
+        field(1, &[label("__name__", "depth"), label("instance", host), samples.clone()].concat())
     };
     let body = snap::raw::Encoder::new()
         .compress_vec(&instances.iter().flat_map(series).collect::<Vec<_>>())
@@ -297,6 +287,7 @@ async fn remote_write_of(
 async fn remote_write_reaches_only_the_nodes_of_the_caller() {
     let fixture = start().await;
     fixture.seed().await;
+    fixture.apply(crate::agents::AGENTS).await;
     let hosts = ["web01", "10.0.0.11:9100", "10.0.0.12:9100"];
     let times = [now(&fixture)];
     let token = fixture
@@ -305,7 +296,7 @@ async fn remote_write_reaches_only_the_nodes_of_the_caller() {
     assert_eq!(remote_write(&fixture, VIEWER, &hosts, &times).await.status, 403);
     let answer = remote_write(&fixture, &token, &hosts, &times).await.json();
     assert_eq!((answer["accepted"].as_u64(), answer["dropped"].as_u64()), (Some(1), Some(2)), "{answer}");
-    assert_eq!(answer["not_kept"], "`queue` of `web01`: none of your hosts has this name or hostname");
+    assert_eq!(answer["not_kept"], "`depth` of `web01`: none of your hosts has this name or hostname");
     let counts =
         fixture.handle.read(|state| ["web01", "web02"].map(|node| state.series().count_of_node(node)));
     assert_eq!(counts, [0, 1]);
@@ -321,6 +312,7 @@ async fn remote_write_reaches_only_the_nodes_of_the_caller() {
 async fn remote_write_counts_its_samples_towards_the_memory_for_bodies() {
     let fixture = start_with(Limits { bodies_bytes_max: 200 << 10, ..Limits::default() }).await;
     fixture.seed().await;
+    fixture.apply(crate::agents::AGENTS).await;
     // Both take only a few kB on the wire.
     for (samples, status) in [(5000, 503), (100, 200)] {
         let answer = remote_write(&fixture, OPERATOR, &["web01"], &vec![now(&fixture); samples]).await;
@@ -329,20 +321,10 @@ async fn remote_write_counts_its_samples_towards_the_memory_for_bodies() {
 }
 
 #[tokio::test]
-async fn remote_write_reports_infinite_values_but_not_the_end_of_a_series() {
-    let fixture = start().await;
-    fixture.seed().await;
-    for (value, dropped) in [(f64::INFINITY, 1), (f64::NAN, 0)] {
-        let answer = remote_write_of(value, &fixture, OPERATOR, &["web01"], &[now(&fixture)]).await.json();
-        assert_eq!((answer["accepted"].as_u64(), answer["dropped"].as_u64()), (Some(0), Some(dropped)));
-        assert_eq!(answer["not_kept"].as_str().is_some_and(|why| why.ends_with("is infinite")), dropped == 1);
-    }
-}
-
-#[tokio::test]
 async fn remote_write_keeps_exporters_of_one_host_apart_and_takes_samples_in_any_order() {
     let fixture = start().await;
     fixture.seed().await;
+    fixture.apply(crate::agents::AGENTS).await;
     let now = now(&fixture);
     let times: Vec<i64> =
         [now + 3_600_000].into_iter().chain((0..2000).map(|back| now - back * 1000)).collect();
@@ -350,7 +332,7 @@ async fn remote_write_keeps_exporters_of_one_host_apart_and_takes_samples_in_any
     assert_eq!((answer["accepted"].as_u64(), answer["dropped"].as_u64()), (Some(4000), Some(2)), "{answer}");
     let ahead = answer["too_far_ahead"].as_str().unwrap();
     assert!(
-        ahead.starts_with("a sample of `queue` of `web01` is 3") && ahead.ends_with("that measures"),
+        ahead.starts_with("a sample of `depth` of `web01` is 3") && ahead.ends_with("that measures"),
         "{ahead}"
     );
 }

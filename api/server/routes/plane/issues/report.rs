@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use rscaler_command::plans::{MachineFault, PeerReport, SampleLoss};
+use rscaler_command::plans::{MachineFault, PeerReport};
 use rscaler_handle::Handle;
+use rscaler_model::{CounterSource, Name};
 use rscaler_observe::issues::peers::report;
 use rscaler_types::{DiagnosisFinding, DiagnosisStatus};
 use tokio::time::sleep;
@@ -24,12 +25,11 @@ pub(crate) async fn run(ctx: &Context) {
 }
 
 pub(super) fn lost_samples(ctx: &Context) -> PeerReport {
-    let losses = ctx.lost_samples().present().into_iter();
-    PeerReport::LostSamples(
-        losses
-            .map(|(sender, loss)| SampleLoss { sender, why: loss.why, is_unwanted: loss.is_unwanted })
-            .collect(),
-    )
+    PeerReport::LostSamples(ctx.handle().read(|state| {
+        let is_push =
+            |name: &Name| state.counter(name).is_some_and(|counter| counter.source == CounterSource::Push);
+        ctx.lost_samples().present(is_push)
+    }))
 }
 
 /// Reports what a peer has found on its own machine. This replaces its earlier findings.

@@ -5,7 +5,6 @@ use proptest::prelude::*;
 use prost::encoding;
 
 use super::decode::DecodedRequest;
-use super::pushed::{counter_name, host, write_instance};
 use super::wire::*;
 use rscaler_types::Problem;
 
@@ -21,40 +20,6 @@ fn field(number: u32, bytes: &[u8]) -> Vec<u8> {
     let mut out = Vec::new();
     encoding::bytes::encode(number, &bytes.to_vec(), &mut out);
     out
-}
-
-#[test]
-fn labels_name_the_counter_the_node_and_the_instance() {
-    for (labels, expected) in [
-        ("__name__=job:Load1 instance=web01:9100", r#"job.load1 web01 {port="9100"}"#),
-        (
-            "mode=idle __name__=cpu cpu=0 instance=[::1]:9100 empty=",
-            r#"cpu ::1 {cpu="0",mode="idle",port="9100"}"#,
-        ),
-        ("__name__=up port=80 instance=a:1", r#"up a {instance_port="1",port="80"}"#),
-        ("__name__=up node=a a.b=1 x,\ny=1", r#"up a {a.b="1","x,\ny"="1"}"#),
-        ("__name__=up host=a:1 job=\"é\\ cluster=c", r#"up a {cluster="c",job="\"é\\",port="1"}"#),
-        ("__name__=up instance=::1", "up ::1 -"),
-        ("__name__=up node=db01 instance=a:1", r#"up db01 {instance="a:1"}"#),
-    ] {
-        let pairs = labels.split(' ').map(|pair| pair.split_once('=').unwrap());
-        let label = |(name, value): (&str, &str)| {
-            field(
-                LABEL_FIELD,
-                &[field(NAME_FIELD, name.as_bytes()), field(VALUE_FIELD, value.as_bytes())].concat(),
-            )
-        };
-        let body = field(SERIES_FIELD, &pairs.flat_map(label).collect::<Vec<_>>());
-        let sent = decode(&compressed(&body.repeat(2))).unwrap();
-        let mut instance = String::new();
-        write_instance(&sent, &sent.series[1], &mut Vec::new(), &mut instance);
-        let instance = if instance.is_empty() { "-" } else { &instance };
-        let hosts: Vec<_> = sent.origins.iter().map(|origin| host(origin).0).collect();
-        assert_eq!(
-            format!("{} {} {instance}", counter_name(&sent.metrics.join("+")), hosts.join("+")),
-            expected
-        );
-    }
 }
 
 #[test]

@@ -24,6 +24,7 @@ use rscaler_types::{Problem, SamplesPushed};
 
 /// Samples of an agent that is neither catching up nor has a wrong clock are younger than this.
 const AGENT_DELAY_MS: u64 = 600_000;
+const NO_COUNTER: &str = "there is no counter of type remote-write";
 const UNCOVERED: &str = "no counter of type remote-write covers the cluster of its host";
 const HOSTLESS: &str =
     "the series belongs to no host, and no counter of type remote-write covers all clusters";
@@ -84,6 +85,8 @@ fn resolve_target(
 
 /// A series of the request, with the counter that accepts it.
 pub(super) struct SeriesToStore<'a> {
+    /// The index of the series in its request.
+    pub(super) position: usize,
     /// The index of the counter in [`RemoteWriteCounters`].
     counter_index: usize,
     counter: &'a Name,
@@ -142,18 +145,11 @@ fn keeps(counter: &Counter, metric: &str) -> bool {
 }
 
 impl RemoteWriteCounters {
-    /// Collects the counters of type `remote-write` for a request. Returns `None` if there are none.
-    pub(super) fn of(
-        request: &Request,
-        caller: &Caller,
-        sent: &DecodedRequest,
-    ) -> Option<RemoteWriteCounters> {
+    /// Collects the counters of type `remote-write` for a request.
+    pub(super) fn of(request: &Request, caller: &Caller, sent: &DecodedRequest) -> RemoteWriteCounters {
         let handle = request.ctx.handle();
         let counters = handle
             .read(|state| super::counters(state, |source| matches!(source, CounterSource::RemoteWrite(_))));
-        if counters.is_empty() {
-            return None;
-        }
         let context = (caller, request.ctx.guessed_names());
         let resolve_all = |origins: &[Origin<String>]| {
             look_up(handle, origins, |state, origin| resolve_target(state, context, origin))
@@ -166,7 +162,7 @@ impl RemoteWriteCounters {
                 (result, targets)
             }));
         }
-        Some(RemoteWriteCounters {
+        RemoteWriteCounters {
             relabelled,
             routes: counters.iter().map(|(counter, _)| request.ctx.forwarder()?.route(counter)).collect(),
             counters_by_metric: sent
@@ -176,11 +172,24 @@ impl RemoteWriteCounters {
                 .collect(),
             targets: resolve_all(&sent.origins),
             counters,
-        })
+        }
     }
 
     pub(super) fn want(&self, metric: usize) -> bool {
         !self.counters_by_metric[metric].is_empty()
+    }
+
+    /// Says why the request has series that no counter stores, whatever their metrics are. What a filter leaves out is not meant here,
+    /// because a person has chosen that.
+    pub(super) fn uncovered(&self, sent: &DecodedRequest) -> Option<String> {
+        let first = sent.series.first()?;
+        if self.counters.is_empty() {
+            return Some(format!("`{:.80}`: {NO_COUNTER}", sent.metrics[first.metric]));
+        }
+        let mut hosts = self.targets.iter().flatten().filter_map(|resolved| resolved.node.as_ref());
+        let (node, cluster) =
+            hosts.find(|(_, cluster)| !self.counters.iter().any(|(_, counter)| counter.covers(cluster)))?;
+        Some(format!("no counter of type remote-write covers cluster `{cluster}` of host `{node}`"))
     }
 
     /// Returns the series that are stored or forwarded. The samples of all series that are not stored are counted in the summary.
@@ -195,7 +204,9 @@ impl RemoteWriteCounters {
             let metric = &sent.metrics[series.metric];
             let count = sent.samples(series).len() as u32;
             if !self.want(series.metric) {
-                summary.skip(count, || format!("`{metric:.80}`: `keep` or `drop` leaves it out"));
+                let why =
+                    if self.counters.is_empty() { NO_COUNTER } else { "`keep` or `drop` leaves it out" };
+                summary.skip(count, || format!("`{metric:.80}`: {why}"));
                 continue;
             }
             let describe =
@@ -295,6 +306,7 @@ impl RemoteWriteCounters {
         let is_kept = self.routes[counter_index].as_ref().is_none_or(|route| route.keeps(read_set(set).0));
         let set = resolved.set_of(set).map_err(Refusal::InvalidLabels)?;
         Ok(SeriesToStore {
+            position,
             counter_index,
             counter: name,
             resolved,

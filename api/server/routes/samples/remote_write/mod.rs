@@ -6,7 +6,7 @@
 mod decode;
 mod guesses;
 mod labelled;
-mod pushed;
+mod push_counters;
 mod relabelled;
 mod wire;
 
@@ -22,10 +22,10 @@ use warp::http::{StatusCode, header};
 
 use self::decode::DecodedRequest;
 use self::labelled::RemoteWriteCounters;
-use self::pushed::Pushed;
 use super::write::{self, NOTHING, Row, Sender, add};
 use crate::blocking;
 use crate::guessed_names::GuessedNames;
+use crate::lost_samples::{self, PushFault, SentForPush};
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -45,6 +45,10 @@ struct WriteSummary {
     unwanted: Option<String>,
     /// The first conflict between counters of different clusters. The sample is stored, but one of them lacks it.
     conflict: Option<String>,
+    /// Why no counter stores an agent's series, whatever their metrics are.
+    uncovered: Option<String>,
+    /// The series whose metrics have the names of `push` counters.
+    for_push: Vec<SentForPush>,
 }
 
 impl WriteSummary {
@@ -75,8 +79,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe(
                 "Remote write 1.0: Protocol Buffers, compressed with Snappy; at most 8 MiB and 100,000 samples. The label `node`, or else \
                  `instance` without its port, or else `host`, is the name or the `hostname` of a host. A counter of type `remote-write` \
-                 stores series as they come. A counter of type `push` stores the metric of its name, in lower case and with `.` for `:`; \
-                 the other labels, and that port, become the instance. Other series are left out. Too many requests get 503, because Prometheus drops its samples on 429.",
+                 stores series as they come. Other series are left out. A counter of type `push` takes none: if a metric has its name, \
+                 and is not stored, the status is 400. Too many requests get 503, because Prometheus drops its samples on 429.",
             )
             .without_429()
             .takes("application/x-protobuf")
@@ -108,7 +112,8 @@ async fn receive(mut request: Request) -> Answer {
     let sent = decoded.await.map_err(|error| Problem::internal(&error))??;
     // Reserve memory for the decoded request, which can be a hundred times larger than the compressed body.
     request.reserve(sent.bytes())?;
-    let WriteSummary { total, harmless, unwanted, conflict } = store(&request, &sent).await?;
+    let WriteSummary { total, harmless, unwanted, conflict, uncovered, for_push } =
+        store(&request, &sent).await?;
     let caller = request.caller()?;
     let lost = total.dropped - harmless;
     request.ctx.metrics().left_out(lost);
@@ -117,31 +122,29 @@ async fn receive(mut request: Request) -> Answer {
     if total.accepted > 0 {
         losses.note_stored(sender.clone());
     }
+    losses.note_sent_for_push(&sender, &for_push);
+    let refusal = for_push.iter().find(|sent| sent.fault == Some(PushFault::NotStored));
+    let refusal = refusal.map(|sent| lost_samples::not_stored(&[&sent.counter]));
     let why = total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref());
-    if let Some(why) = why
-        && lost > 0
-    {
+    let loss = why.filter(|_| lost > 0);
+    if let Some(why) = loss.or(conflict.as_ref()) {
         losses.note_loss(sender.clone(), why);
-        if request.ctx.may_warn_of_agent(sender) {
-            tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
-        }
-    } else if let Some(why) = &conflict {
-        losses.note_loss(sender, why);
-    } else if let Some(why) = &unwanted
+    } else if let Some(why) = &uncovered
         && total.accepted == 0
-        && !request.ctx.handle().read(takes_all)
+        && refusal.is_none()
     {
-        losses.note_unwanted(sender, why);
+        losses.note_unwanted(sender.clone(), why);
+    }
+    let failure = loss.or(refusal.as_ref());
+    if let Some(why) = failure
+        && request.ctx.may_warn_of_agent(sender)
+    {
+        tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
     }
     // After any error, Telegraf repeats its request for ever and sends nothing newer.
-    let is_refused = lost > 0 && !is_sent_by(&request, "Telegraf");
+    let is_refused = (lost > 0 || refusal.is_some()) && !is_sent_by(&request, "Telegraf");
     let status = if is_refused { StatusCode::BAD_REQUEST } else { StatusCode::OK };
-    reply::json(status, &SamplesPushed { not_kept: total.not_kept.or(unwanted), ..total })
-}
-
-/// Whether a counter of type `remote-write` exists. A person has then chosen what is stored, and may have chosen to only forward samples.
-fn takes_all(state: &State) -> bool {
-    !counters(state, |source| matches!(source, CounterSource::RemoteWrite(_))).is_empty()
+    reply::json(status, &SamplesPushed { not_kept: refusal.or(total.not_kept).or(unwanted), ..total })
 }
 
 fn is_sent_by(request: &Request, program: &str) -> bool {
@@ -154,24 +157,26 @@ fn is_sent_by(request: &Request, program: &str) -> bool {
 async fn store(request: &Request, sent: &DecodedRequest) -> Result<WriteSummary, Problem> {
     let caller = request.caller()?;
     let now_ms = request.ctx.now().0;
-    let mut summary = WriteSummary { total: NOTHING, harmless: 0, unwanted: None, conflict: None };
-    let labelled_counters = RemoteWriteCounters::of(request, caller, sent);
-    let pushed = Pushed::of(request, caller, sent, labelled_counters.is_some(), &mut summary);
+    let mut summary = WriteSummary {
+        total: NOTHING,
+        harmless: 0,
+        unwanted: None,
+        conflict: None,
+        uncovered: None,
+        for_push: Vec::new(),
+    };
+    let counters = RemoteWriteCounters::of(request, caller, sent);
     for (metric, (samples, why)) in &sent.malformed {
         let has_no_name = sent.metrics[*metric].is_empty();
-        if has_no_name
-            || pushed.want(*metric)
-            || labelled_counters.as_ref().is_some_and(|labelled_counters| labelled_counters.want(*metric))
-        {
+        if has_no_name || counters.want(*metric) {
             summary.lose(*samples, || why.clone());
         }
     }
-    let placed = labelled_counters
-        .as_ref()
-        .map_or_else(Vec::new, |labelled_counters| labelled_counters.place(sent, now_ms, &mut summary));
+    let placed = counters.place(sent, now_ms, &mut summary);
+    summary.uncovered = counters.uncovered(sent);
+    summary.for_push = push_counters::check(request, caller, sent, &placed);
     let mut keys = Vec::with_capacity(sent.series.len());
     let mut rows = Vec::with_capacity(sent.rest.samples.len());
-    pushed.add_rows(sent, &mut keys, &mut rows, &mut summary);
     for place in placed.iter().filter(|place| place.is_kept) {
         rows.extend(place.samples.iter().map(|sample| Row {
             series: keys.len(),
@@ -184,11 +189,9 @@ async fn store(request: &Request, sent: &DecodedRequest) -> Result<WriteSummary,
     let written = write::write(request, &keys, rows, sender).await?;
     add(&mut summary.total, written.total);
     summary.harmless += written.repeated;
-    if let Some(labelled_counters) = &labelled_counters {
-        labelled_counters.describe(request, sent, written.commands).await?;
-        // Forward last. After an error the agent repeats its request, and the external stores would get the samples twice.
-        labelled_counters.forward(&caller.actor.to_string(), now_ms, &placed).await;
-    }
+    counters.describe(request, sent, written.commands).await?;
+    // Forward last. After an error the agent repeats its request, and the external stores would get the samples twice.
+    counters.forward(&caller.actor.to_string(), now_ms, &placed).await;
     Ok(summary)
 }
 

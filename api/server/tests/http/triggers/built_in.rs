@@ -75,6 +75,7 @@ causes! {
     "rscaler.releases-differ": a_release_reaches_only_one_host => "differ in the release of job `ship`",
     "rscaler.rule-fails": an_expression_fails => "its expression fails: two series match",
     "rscaler.samples-lost": no_counter_wants_what_an_agent_sends => "sends by remote write",
+    "rscaler.samples-lost": an_agent_sends_the_metric_of_a_push_counter => "stores the metric of `queue`",
     "rscaler.scaling-blocked": the_load_needs_more_than_the_maximum => "but its maximum is 2",
     "rscaler.scaling-fails": a_scaling_rule_has_no_data => "a rule has no data",
 }
@@ -265,6 +266,12 @@ async fn an_expression_fails(fixture: &Fixture) {
 
 /// A loss counts by the real clock, so one request stands for an agent that keeps sending.
 async fn no_counter_wants_what_an_agent_sends(fixture: &Fixture) {
+    crate::agents::write(fixture, &[("node", "web01")], 1.0).await;
+}
+
+async fn an_agent_sends_the_metric_of_a_push_counter(fixture: &Fixture) {
+    fixture.apply("{kind: counter, name: queue, type: push, clusters: [web]}").await;
+    fixture.apply("{kind: counter, name: agents, type: remote-write, keep: [load]}").await;
     crate::agents::write(fixture, &[("node", "web01")], 1.0).await;
 }
 
