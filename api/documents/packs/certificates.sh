@@ -250,7 +250,7 @@ socket_units() {
 
 # Turns the facts into `ask PORT ADDRESS PROTOCOL` for each handshake, and into lines for `report`.
 choose() {
-    KNOWN=${RSCALER_SERVICES-} awk -v usual="$usual" -v as_of="${as_of-}" \
+    KNOWN=${RSCALER_SERVICES-} awk -v usual="$usual" \
         -v ssh="${SSH_CONNECTION##* }" -v mysql_uid="$(id -u mysql 2>/dev/null)" '
         function was(port) { return index(ENVIRON["KNOWN"], "port=\"" port "\"") }
         function is_remembered(port) { return was(port) || index(ENVIRON["KNOWN"], "port=\"" port "/missed/") }
@@ -284,8 +284,6 @@ choose() {
                 if (port in waits) print "note|port " port " is left alone: a connection would start or end a program"
                 else print "note|" (was(port) || port in named ? "INCOMPLETE " : "") "port " port " may start a service, and systemctl does not answer"
             } else if (port in mysql) {
-                # A copy of the pack mysql from 0.3.0 reads no certificate, so nothing else would watch this one.
-                if (as_of && was(port)) print port "|database"
                 if (is_harmless_mysql(port, uid)) { print "ask", port, address, port == 3306 ? "mysql" : "galera"; return }
                 print "note|" (port in named ? "INCOMPLETE " : "") "port " port " is left alone: it leads to MySQL, whose certificate the pack mysql reads"
             } else if (!is_wanted && port in header) {
@@ -391,7 +389,7 @@ site_handshakes() {
 }
 
 report() {
-    KNOWN=${RSCALER_SERVICES-} awk -F '|' -v as_of="${as_of-}" -v today=$(($(date +%s) / 86400)) -v doubt="$doubt" \
+    KNOWN=${RSCALER_SERVICES-} awk -F '|' -v today=$(($(date +%s) / 86400)) -v doubt="$doubt" \
         -v ports="$(echo "$ports" | wc -l)" -v sites="$(echo "$sites" | wc -l)" '
         function common_name(text) {
             if (match(text, /CN=[^,]*/)) text = substr(text, RSTART + 3, RLENGTH - 3); else sub(/^[a-z]*= */, "", text)
@@ -416,7 +414,6 @@ report() {
         }
         /^ask / { split($0, word, " "); asked[word[2]] }
         $2 == "off" { off[$1] }
-        $2 == "database" { database[$1] }
         $1 == "note" { if (!noted[$0]++) print "# " substr($0, 6); count += $2 ~ /^INCOMPLETE/ }
         $2 == "named" { named[$1] }
         $2 == "slow" { slow[$1] }
@@ -432,12 +429,10 @@ report() {
         }
         END {
             for (labels in ends) printf "ssl_cert_not_after{%s} %.0f\n", labels, ends[labels]
-            if (!as_of) for (labels in ends) printf "ssl_cert_not_before{%s} %.0f\n", labels, starts[labels]
+            for (labels in ends) printf "ssl_cert_not_before{%s} %.0f\n", labels, starts[labels]
             for (port in first) printf "probe_ssl_earliest_cert_expiry{port=\"%s\"} %.0f\n", port, first[port]
             for (port in slow) if (port in first || index(ENVIRON["KNOWN"], "port=\"" port "\"")) fail(port, "has not shown its certificate within 3 s")
             for (port in named) if (!(port in success)) { fail(port, "is in the file tls-ports, but shows no certificate"); delete kept[port] }
-            for (port in database) if (!(port in success))
-                fail(port, "leads to MySQL, and its certificate is no longer read. Run rscaler packs update, and use the pack mysql on the host of that server")
             keep_missed()
             for (port in kept) { count++; print "service_info{port=\"" port "\"} 1" }
             for (port in success) { count++; print "ssl_probe_success{port=\"" port "\"} " success[port] }
@@ -460,7 +455,7 @@ ports=$(printf '%s\n' "$chosen" | sed -n 's/^ask //p' | sort -n)
 [ -z "$ports" ] || command -v openssl >/dev/null || fail 'certificates are read with openssl: install it'
 # Why to find nothing would prove nothing. A person who has named the ports has said which there are.
 doubt=
-[ "$has_port_file${as_of-}" ] || doubt=$(printf '%s\n' "$chosen" |
+[ "$has_port_file" ] || doubt=$(printf '%s\n' "$chosen" |
     sed -n '/^closed /{s,^closed \(.*\),the ports in \1 are not known: let the login read it\, or name those with TLS in ~/.rscaler/tls-ports\, which may be empty,p;q;}')
 if [ "${only_look-}" ]; then
     [ "$ports$doubt" ] || echo '# ABSENT'

@@ -126,13 +126,13 @@ measure() {
     code=$?
     case $answer in *'AUTH failed'*uptime_in_seconds:*) echo "# REFUSED password,$(login_key)" && password= ;; esac
     case $code:$answer in
-    0:*uptime_in_seconds:*) printf '%s\n' "$answer" | awk -F '[:,=\r]' -v own="server=\"$server\"" -v as_of="${as_of-}" '
+    0:*uptime_in_seconds:*) printf '%s\n' "$answer" | awk -F '[:,=\r]' -v own="server=\"$server\"" '
         function put(name, labels, value) { if (value ~ /^-?[0-9.]+$/) print "redis_" name "{" own labels "} " value }
         function plain(text) { gsub(/[^A-Za-z0-9_.-]/, "_", text); return "\"" text "\"" }
         /^db[0-9]+:/ && ++databases <= 16 { put("db_keys", ",db=" plain($1), $3); put("db_keys_expiring", ",db=" plain($1), $5) }
         # Redis lists an error only once it has happened.
-        /^# Errorstats/ && !as_of { refusals = 0 }
-        /^errorstat_OOM:/ && !as_of { refusals = $3 }
+        /^# Errorstats/ { refusals = 0 }
+        /^errorstat_OOM:/ { refusals = $3 }
         { info[$1] = $2 == "ok" || $2 == "up" ? 1 : $2 == "err" || $2 == "down" ? 0 : $2 }
         END {
             n = split("uptime_in_seconds connected_clients blocked_clients connected_slaves maxclients=config_maxclients " \

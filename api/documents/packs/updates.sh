@@ -5,8 +5,7 @@ PATH=$PATH:/usr/sbin:/sbin
 fail() { printf '%s\n' "$1" >&2; exit 1; }
 newest() { stat -c "$@" 2>/dev/null | sort -n | tail -n 1; }
 has() { command -v "$1" >/dev/null; }
-# An upgrade of rscaler must not make the check fail.
-incomplete() { [ "${as_of-}" ] || printf '# INCOMPLETE %s\n' "$1"; }
+incomplete() { printf '# INCOMPLETE %s\n' "$1"; }
 # After these, a count of 0 means nothing, and is left out.
 misses_security() { incomplete "$1"; security_min=1; }
 misses_updates() { misses_security "$1"; updates_min=1; }

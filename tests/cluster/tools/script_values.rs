@@ -14,8 +14,8 @@ async fn scripts_run_with_an_empty_value_unless_they_need_it() {
     let fleet = Logged::start().await;
     for (script, logged, expected) in [
         (format!("{SAY} $(($keep + 1)):"), "", "`keep` is empty"),
-        (format!("{SAY} $((keep + 1)):"), "1:0", "warning: the result `keep` is empty"),
-        (format!("{SAY} $((count + 1)):"), "1:0", "warning: the script reads the parameter `count`"),
+        (format!("{SAY} $((keep + 1)):"), "", "`keep` is empty"),
+        (format!("{SAY} $((count + 1)):"), "", "give a value for the parameter `count`"),
         (format!(r#"[ -n "$keep" ] && echo a | grep "$keep"; {SAY} ran:"#), "ran:0", "step 2 of 2"),
         // Another script may run a quoted text, but `echo` does not.
         (format!("{SAY} '$count:'"), "", "give a value for the parameter `count`"),

@@ -1,8 +1,4 @@
-//! Handles copies, which are objects without a reference to their pack. The releases that created them promised that no upgrade changes
-//! them, so they get only the fixes to their scripts.
-//!
-//! A counter gets today's script, with a second line such as `as_of=0.3.0` if it reads `${as_of}`. It then prints only
-//! that release's metrics.
+//! Handles copies, which are objects without a reference to their pack. An upgrade replaces only their unedited scripts.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +8,7 @@ use super::editions::Edition;
 use super::fields::{Fields, steps_of};
 use crate::packs::{FIRST_LINE, LABEL, TRIGGER_LABEL};
 
-const AS_OF: &str = "as_of";
+/// Earlier releases have stored a second line in the scripts of copies: `as_of=`, a version, and this comment.
 const EXPLANATION: &str = " # It has all fixes, but prints only the metrics of that release.\n";
 
 /// The name that a copy's document has in its pack.
@@ -48,15 +44,10 @@ pub(super) fn closest_edition(versions: &[(&Edition, Fields)], own: &Fields) -> 
 pub(super) fn is_copy_of(own: Option<&Value>, shipped: Option<&Value>) -> bool {
     match (own, shipped) {
         (Some(Value::String(own)), Some(Value::String(shipped))) => {
-            split_as_of(own).1.trim_end() == shipped.trim_end()
+            without_as_of(own).trim_end() == shipped.trim_end()
         }
         _ => own == shipped,
     }
-}
-
-/// Whether a value is a script with the line `as_of`.
-pub(super) fn keeps_old_metrics(value: Option<&Value>) -> bool {
-    value.and_then(Value::as_str).is_some_and(|script| split_as_of(script).0.is_some())
 }
 
 /// The document with today's scripts in place of those of earlier editions. `None` if nothing changes.
@@ -74,16 +65,9 @@ pub(super) fn with_fixed_scripts(editions: &[Edition], document: &Value) -> Opti
 
 fn fixed_script(editions: &[Edition], script: &Value) -> Option<String> {
     let (today, earlier) = editions.split_last()?;
-    let mut shipped =
-        earlier.iter().flat_map(|edition| edition.documents.iter().map(move |document| (edition, document)));
-    let (edition, counter) =
-        shipped.find(|(_, document)| is_copy_of(Some(script), document.get("script")))?;
-    let fixed = today.counterpart(counter)?["script"].as_str()?;
-    if !fixed.contains(&format!("${{{AS_OF}")) {
-        return Some(fixed.to_string());
-    }
-    let version = split_as_of(script.as_str()?).0.unwrap_or(edition.version);
-    Some(fixed.replacen('\n', &format!("\n{AS_OF}={version}{EXPLANATION}"), 1))
+    let mut shipped = earlier.iter().flat_map(|edition| &edition.documents);
+    let counter = shipped.find(|document| is_copy_of(Some(script), document.get("script")))?;
+    Some(today.counterpart(counter)?["script"].as_str()?.to_string())
 }
 
 fn fixed_step(editions: &[Edition], member: Option<&str>, step: &Value) -> Option<Value> {
@@ -96,11 +80,10 @@ fn fixed_step(editions: &[Edition], member: Option<&str>, step: &Value) -> Optio
     steps_of(editions.last()?.counterpart(trigger)?).get(position).cloned()
 }
 
-/// The version in a script's line `as_of`, and the script without that line.
-fn split_as_of(script: &str) -> (Option<&str>, String) {
-    let rest = script.strip_prefix(&format!("{FIRST_LINE}\n{AS_OF}="));
+fn without_as_of(script: &str) -> String {
+    let rest = script.strip_prefix(&format!("{FIRST_LINE}\nas_of="));
     match rest.and_then(|rest| rest.split_once(EXPLANATION)) {
-        Some((version, rest)) => (Some(version), format!("{FIRST_LINE}\n{rest}")),
-        None => (None, script.to_string()),
+        Some((_, rest)) => format!("{FIRST_LINE}\n{rest}"),
+        None => script.to_string(),
     }
 }

@@ -6,7 +6,7 @@
 //! | Object | Changes by itself |
 //! | --- | --- |
 //! | with the label [`REFERENCE`] | each field that is not edited |
-//! | a copy: without that label, as releases before 0.4.0 made it | only scripts that are not edited, and they keep their metrics |
+//! | a copy: without that label, as releases before 0.4.0 made it | only scripts that are not edited |
 //! | pinned, or a trigger with a person's own steps | nothing |
 
 mod copies;

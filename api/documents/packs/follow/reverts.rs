@@ -37,10 +37,6 @@ fn reverted_in_document(editions: &[Edition], stored: &Value, replacement: &Valu
 fn is_reverted(stored: &Lineage<'_>, replacement: &Lineage<'_>, field: &Field) -> bool {
     let stored_value = stored.own.get(field);
     match (last_edition_with_value(stored, field), last_edition_with_value(replacement, field)) {
-        // The script of a copy has all fixes, but lacks the metrics that updated triggers read.
-        (Some(stored_edition), Some(new_edition)) if stored_edition == new_edition => {
-            copies::keeps_old_metrics(replacement.own.get(field)) && !copies::keeps_old_metrics(stored_value)
-        }
         (Some(stored_edition), Some(new_edition)) => stored_edition > new_edition,
         // The replacement has an edit of the value that its own edition has shipped.
         (Some(stored_edition), None) => {

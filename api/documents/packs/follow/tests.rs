@@ -134,22 +134,19 @@ fn a_copy_gets_only_its_scripts_fixed_and_only_once() {
 }
 
 #[test]
-fn a_script_is_recognised_by_its_content_alone_and_keeps_its_metrics_through_later_fixes() {
-    let mut copy = shipped_in("0.3.0", "counter", "certificates");
-    copy["name"] = json!("tls");
-    copy["labels"] = json!({});
-    let fixed = update_document(&EDITIONS, &copy).unwrap();
-    let second = fixed["script"].as_str().unwrap().lines().nth(1).unwrap();
-    assert!(second.starts_with("as_of=0.3.0 #"), "{second}");
-
+fn a_script_is_recognised_by_its_content_alone_and_despite_a_stored_line_as_of() {
+    let line = "\nas_of=0.3.0 # It has all fixes, but prints only the metrics of that release.\n";
     let today = shipped_in(VERSION, "counter", "certificates");
-    let mut later = today.clone();
-    later["script"] = json!(format!("{FIRST_LINE}\necho ${{as_of}}\n"));
-    let editions = [Edition::new(VERSION, [today].into_iter()), Edition::new("9.0.0", [later].into_iter())];
-    assert_eq!(
-        update_document(&editions, &fixed).unwrap()["script"],
-        format!("{FIRST_LINE}\n{second}\necho ${{as_of}}\n")
-    );
+    for (version, _) in RECORDED {
+        let mut copy = shipped_in(version, "counter", "certificates");
+        copy["name"] = json!("tls");
+        copy["labels"] = json!({});
+        let shipped = copy["script"].as_str().unwrap().to_string();
+        for script in [shipped.replacen('\n', line, 1), shipped] {
+            copy["script"] = json!(script);
+            assert_eq!(update_document(&EDITIONS, &copy).unwrap()["script"], today["script"], "{version}");
+        }
+    }
 }
 
 #[test]

@@ -77,9 +77,7 @@ locate_contained() {
 # A container is often a private part of an application. So its server fails no check until it was named, or is remembered.
 measure_contained() {
     [ "$entry" ] || is_known || is_optional=1
-    if [ "${as_of-}" ] && [ -z "$entry" ]; then
-        report unreadable 'runs in a container. After rscaler packs update, the pack reads it'
-    elif [ -z "$address" ]; then
+    if [ -z "$address" ]; then
         unread "runs in a container. To read it, name its published port: $(naming "$address_example" "${needs_login:+$with_login}")"
     elif [ "${needs_login-}" ] && [ -z "$entry" ]; then
         [ -z "$is_fleeting" ] || set -- "$address_example"

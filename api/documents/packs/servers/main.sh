@@ -6,7 +6,7 @@
 #   has_address whether $host and $port, which are of this host, certainly lead to it
 #   measure     reads $server; at $host and $port if $address is set
 #
-# With $only_look nothing is contacted. With $as_of only the series of release 0.3.0 are printed.
+# With $only_look nothing is contacted.
 running=' ' new_units=' ' count=0 entry='' is_optional='' is_contained='' doubt=''
 
 was_visited() { contains "$running" " $1 "; }

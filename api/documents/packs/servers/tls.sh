@@ -21,7 +21,7 @@ certificate_series() {
         END { put("ssl_cert_not_after", of["notAfter"]); put("ssl_cert_not_before", of["notBefore"]) }'
 }
 # Whether the reading includes the certificate. At an address, only the option `tls` asks for it.
-wants_certificate() { [ -z "${as_of-}" ] && { [ -z "$address" ] || [ "$tls" ]; }; }
+wants_certificate() { [ -z "$address" ] || [ "$tls" ]; }
 # Prints the series of the certificate at $address, or else of the process on the port $1. Further arguments are for `openssl s_client`.
 shake_hands() {
     command -v openssl >/dev/null || return 0

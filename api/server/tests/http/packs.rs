@@ -95,7 +95,7 @@ async fn what_was_deleted_before_the_upgrade_comes_back_fixed() {
     fixture.post("/api/v1/undo", json!({"kind": "counter", "name": "certificates"})).await;
     let back = fixture.get(COUNTER).await.json();
     assert_eq!(back["labels"], json!({"pack": "certificates"}));
-    assert!(back["script"].as_str().unwrap().contains("\nas_of=0.3.0 "));
+    assert!(back["script"].as_str().unwrap().contains("ssl_cert_not_before"));
 }
 
 #[tokio::test]

@@ -105,7 +105,6 @@ expect '' '^# ABSENT$'
 with only_look=1 '' '^# ABSENT$'
 naming '9200 https' '' "port=\"9200\".* $(end_of a.test)\$" 'INCOMPLETE the file tls-ports has .https.'
 expect '' 'not_before.port="9200"' '!INCOMPLETE'
-with as_of=0.3.0 '' 'not_after.port="9200"' '!not_before'
 
 # It is remembered while it is closed, but not for ever.
 kill $!
@@ -175,7 +174,6 @@ END
 haproxy -q -D -n 16 -f /etc/haproxy/haproxy.cfg
 for user in root packs-ops; do
     remember 443 993 995 3306 3307
-    with as_of=0.3.0 '' 'not_after.port="3308"' 'INCOMPLETE port 3306 .*rscaler packs update' 'service_info.port="3306"' '!INCOMPLETE port 99'
     expect '' 'not_after.port="3308"' 'service_info.port="993"' '!INCOMPLETE'
 done
 naming 993,3307 '' 'INCOMPLETE port 3307 .*MySQL'
@@ -208,7 +206,7 @@ for address in 127.0.0.1 192.0.2.1; do
     mariadbd "${small[@]}" --bind-address=$address --performance-schema --ssl-cert=/srv/a.test --ssl-key=/srv/key 2>/dev/null &
     soon mariadb -e 'DO 1'
     remember 3306 8443/mysql
-    with as_of=0.3.0 '' "not_after.port=\"3306\",cn=\"a.test\".* $(end_of a.test)\$" '!INCOMPLETE'
+    expect '' "not_after.port=\"3306\",cn=\"a.test\".* $(end_of a.test)\$" '!INCOMPLETE'
     [ "$(mariadb -Ne 'SELECT count(*) FROM performance_schema.host_cache')" = 0 ]
     kill $!
     wait $!

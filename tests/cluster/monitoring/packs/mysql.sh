@@ -42,7 +42,6 @@ sql mysqld "DROP USER 'packs-ops'@localhost"
 grant mysql
 expect '' '^mysql_up.* 1$' 'threads_connected' 'commands_total.*"select"' 'variables_max_connections.* 10$' '!INCOMPLETE'
 keeps aborted expect '' "$ends" "$begins" '!status_port'
-with as_of=0.3.0 expect '' '^mysql_up.* 1$' '!ssl_'
 chown mysql tls.crt
 chmod 600 tls.crt
 expect '' "^ssl_cert_not_after.*cn=\"tls.crt\".* ${ends##* }"

@@ -20,7 +20,6 @@ look
 grant postgresql
 expect '' '^pg_up.*5433.* 1$' '^pg_stat_database_xact_commit.*datname="postgres"' '!INCOMPLETE'
 keeps complaints expect '' "$ends" "$begins"
-with as_of=0.3.0 expect '' '^pg_up.* 1$' '!^ssl_'
 
 # A locked view keeps no session of the pack. A locked catalog stops a login before it has a time limit, and keeps only that one.
 has_sessions() { [ "$(pgrep -cf '^postgres: .*packs-ops')" = "$1" ]; }

@@ -50,7 +50,6 @@ for _ in {1..10}; do
 done
 printf '\n--tls --cacert /srv/tls.crt --cert /srv/tls.crt --key /srv/tls.key\n' >/srv/ops/.redis/127.0.0.1:7006
 keeps complaints paused expect '' "$ends" "$begins" '!INCOMPLETE' '!REFUSED'
-with as_of=0.3.0 expect '' '^redis_up.* 1$' '!^ssl_'
 search '^# TLS$'
 stop $!
 reading=
@@ -142,7 +141,6 @@ reading=
 unshare --pid --kill-child /srv/bin/redis-server --port 7008 >/dev/null &
 soon redis-cli -p 7008 PING
 search '^# FOUND 127.0.0.1:7008$'
-with as_of=0.3.0 expect '' '^# SERVER 127.0.0.1:7008 found' '!^redis_' '!service_info'
 expect '' '^redis_up.*127.0.0.1:7008.* 1$' '^service_info.*7008'
 stop $! "$(pgrep -P $!)"
 expect redis-down 'INCOMPLETE Redis 127.0.0.1:7008 is not running'

@@ -99,7 +99,6 @@ mkdir 9
 createrepo_c -q 9
 dnf -q makecache
 expect updates-reboot '^# INCOMPLETE .*dnf --releasever=latest makecache' '!_pending'
-with as_of=0.3.0 expect updates-reboot '^node_package_lists' '!^#' '!_pending'
 rm /etc/dnf/vars/releasever
 dnf -q --releasever=latest makecache
 expect 'updates-reboot updates-security' 'origin="amazonlinux"\} 1$'

@@ -58,22 +58,22 @@ fn assert_names_tidy(texts: &[String]) {
 }
 
 #[tokio::test]
-async fn a_start_is_refused_only_for_a_real_read_that_was_refused_before() {
+async fn a_start_is_refused_only_for_a_real_read() {
     let fixture = seeded().await;
     let unset = json!({});
     let empty = json!({"dir": ""});
-    for (script, with, status, warning_count) in [
-        ("ls /srv/$dir", &unset, 422, 0),
-        ("ls /srv/$dir", &empty, 422, 0),
-        (r#"[ -z "$dir" ] || ls $dir"#, &unset, 422, 0),
-        (r#"[ -z "$dir" ] || ls $dir"#, &empty, 202, 0),
-        ("echo 'root $dir;'", &unset, 202, 0),
-        ("tail -n +$((dir + 1))", &empty, 202, 1),
+    for (script, with, status) in [
+        ("ls /srv/$dir", &unset, 422),
+        ("ls /srv/$dir", &empty, 422),
+        (r#"[ -z "$dir" ] || ls $dir"#, &unset, 422),
+        (r#"[ -z "$dir" ] || ls $dir"#, &empty, 202),
+        ("echo 'root $dir;'", &unset, 202),
+        ("tail -n +$((dir + 1))", &empty, 422),
     ] {
         assert!(warnings_of(&fixture, &job(json!({"script": script}))).await.is_empty());
         let planned = plan(&fixture, with).await;
         assert_eq!(planned.status == 422, status == 422, "{script}");
-        assert_eq!(warnings(&planned.json()).len(), warning_count, "{script}");
+        assert!(warnings(&planned.json()).is_empty(), "{script}");
         let started = fixture.post("/api/v1/jobs/release/run", json!({"with": with})).await;
         assert_eq!(started.status, status, "{script}: {}", started.text());
     }
@@ -92,7 +92,7 @@ async fn a_schedule_must_give_what_its_job_reads() {
     warnings_of(&fixture, &job(json!({"script": "echo '$dir'"}))).await;
     assert!(warnings_of(&fixture, &schedule).await.is_empty());
     assert_eq!(save(&fixture, &reading).await.status, 409);
-    assert_eq!(warnings_of(&fixture, &job(json!({"script": "echo $((dir))"}))).await.len(), 1);
+    assert_eq!(save(&fixture, &job(json!({"script": "echo $((dir))"}))).await.status, 409);
 }
 
 #[tokio::test]
