@@ -150,9 +150,6 @@ impl Request {
         cluster: &Name,
         node: Option<&Name>,
     ) -> Result<(), Problem> {
-        if self.ctx.handle().read(State::level_in_log) < rscaler_model::level::FACTS {
-            return self.record(activity).await;
-        }
         let command = Command::RecordActivityAt { activity, cluster: cluster.clone(), node: node.cloned() };
         self.ctx.handle().submit(self.origin()?, command).await?;
         Ok(())

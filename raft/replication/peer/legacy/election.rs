@@ -115,9 +115,8 @@ fn waiting_for(ballots: &[Ballot], silent: &[String]) -> String {
     let is_silent = |peer: &PeerId| ballots.iter().all(|ballot| ballot.rank.peer != *peer);
     let need = match ballots.iter().filter_map(|ballot| ballot.supports).find(is_silent) {
         Some(peer) => format!("the data of peer {peer} was chosen, so start that one again. If it is"),
-        None => {
-            "most voters have to run this version, so start it on the other peers. If they are".to_string()
-        }
+        None => "most voters have to run this version, so stop all peers, and start it on each. If they are"
+            .to_string(),
     };
     let whom = if silent.is_empty() { "their decision".to_string() } else { silent.join("; ") };
     format!("{need} lost for good, use `rscaler recover`. Waiting for: {whom}")

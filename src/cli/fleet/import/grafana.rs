@@ -106,9 +106,7 @@ async fn convert_on_peer(
     else {
         bail!("the control plane does not answer in time");
     };
-    let answer = answer?;
-    ensure!(!answer["without_samples"].is_null(), "the peer runs an earlier version");
-    Ok(serde_json::from_value(answer)?)
+    Ok(serde_json::from_value(answer?)?)
 }
 
 fn advice(JobOffer { asked, stored }: &JobOffer) -> String {

@@ -43,11 +43,10 @@ pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done
 }
 
 /// Returns whether an exported event matches the stored one. Some differences are allowed: the control plane may have deleted the changed
-/// fields since the export, versions before 0.4.0 send no fact, and each version writes its own text and severity.
+/// fields since the export, exports from before 0.4.0 have no fact, and each version writes its own text and severity.
 fn agrees(known: &Event, exported: &Event) -> bool {
     let changes = if known.changes.is_empty() { Vec::new() } else { exported.changes.clone() };
-    let lacks_fact = exported.fact.kind.is_empty() || known.fact.kind.is_empty();
-    let fact = if lacks_fact { known.fact.clone() } else { exported.fact.clone() };
+    let fact = if exported.fact.kind.is_empty() { known.fact.clone() } else { exported.fact.clone() };
     let comparable =
         Event { changes, fact, text: known.text.clone(), severity: known.severity, ..exported.clone() };
     is_same(&json!(known), &json!(comparable))

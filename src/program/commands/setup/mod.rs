@@ -408,7 +408,7 @@ async fn create_initial_objects(client: &Client) -> Result<InitialSecrets, Failu
         return Ok(InitialSecrets::default());
     }
     // Create the key before the plan, so that it opens the plan's first backup. A failure is only reported: an existing control plane
-    // may have a key already, or peers that are too old for one.
+    // may have a key already.
     let recovery_key = recovery_key::create(client, false).await;
     if let Err(failure) = &recovery_key {
         eprintln!("no recovery key was made: {}", failure.message().unwrap_or_default());
