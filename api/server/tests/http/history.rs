@@ -2,15 +2,17 @@
 
 mod promises;
 
+use std::sync::Arc;
+
 use reqwest::Method;
-use rscaler_command::Command;
+use rscaler_command::{Change, Command, Expect};
 use rscaler_handle::in_memory::InMemoryEngine;
-use rscaler_model::Actor;
 use rscaler_model::level::FEATURE_LEVEL;
+use rscaler_model::{Actor, Spec};
 use rscaler_server::context::Limits;
 use serde_json::{Value, json};
 
-use crate::support::{ADMIN, Answer, Fixture, serve, start};
+use crate::support::{ADMIN, Answer, Fixture, name, serve, start};
 
 async fn seeded() -> Fixture {
     let fixture = start().await;
@@ -29,6 +31,39 @@ async fn undo(fixture: &Fixture, body: Value) -> Answer {
 async fn patch(fixture: &Fixture, object: &str, fields: Value) {
     let answer = fixture.send(Method::PATCH, &format!("/api/v1/{object}"), fields).await;
     assert_eq!(answer.status, 200, "{}", answer.text());
+}
+
+#[tokio::test]
+async fn only_a_counter_that_has_parse_prometheus_keeps_it_or_gets_it_back() {
+    let fixture = start().await;
+    let counter = json!({"type": "ssh", "script": "cat metrics", "parse": "prometheus", "clusters": []});
+    let refused = fixture.put("/api/v1/counters/app", counter.clone()).await;
+    assert_eq!(refused.pointers(), ["/parse"]);
+    assert!(refused.text().contains("parse: metrics"), "{}", refused.text());
+
+    let document: rscaler_types::Counter = serde_json::from_value(counter.clone()).unwrap();
+    let spec = Spec::Counter(Arc::new(document.try_into().unwrap()));
+    let put = Change::Put {
+        name: name("app"),
+        spec,
+        labels: Default::default(),
+        description: String::new(),
+        expect: Expect::Absent,
+    };
+    fixture.handle.submit(Actor::System, Command::Configure(vec![put])).await.unwrap();
+    patch(&fixture, "counters/app", json!({"interval": "1m"})).await;
+    let mut exported = fixture.get("/api/v1/counters/app").await.json();
+    exported["kind"] = json!("counter");
+    let applied = fixture.post("/api/v1/apply", json!([exported])).await.json();
+    assert_eq!(applied["changes"][0]["effect"], "unchanged", "{applied}");
+
+    patch(&fixture, "counters/app", json!({"parse": "metrics"})).await;
+    assert_eq!(fixture.put("/api/v1/counters/app", counter).await.pointers(), ["/parse"]);
+    let last_change = json!({"kind": "counter", "name": "app"});
+    undo(&fixture, last_change.clone()).await;
+    fixture.send(Method::DELETE, "/api/v1/counters/app", Value::Null).await;
+    undo(&fixture, last_change).await;
+    assert_eq!(fixture.get("/api/v1/counters/app").await.json()["parse"], "prometheus");
 }
 
 /// The documents of some kinds, without what differs for an object that was made again.

@@ -3,6 +3,22 @@ use serde_json::{Value, json};
 
 use crate::support::{ADMIN, Answer, Fixture, OPERATOR, SEED, TIMEOUT, start};
 
+#[tokio::test]
+async fn a_password_or_key_from_a_file_is_refused_with_its_replacement() {
+    let fixture = start().await;
+    fixture.apply("{kind: file, name: word, content: hush}").await;
+    for (path, mut profile, field) in [
+        ("ssh-profiles", json!({"user": "ops"}), "password"),
+        ("ssh-profiles", json!({"user": "ops"}), "key"),
+        ("jvm-profiles", json!({"port": 9010, "user": "monitor"}), "password"),
+    ] {
+        profile[field] = json!({"file": "word"});
+        let answer = fixture.put(&format!("/api/v1/{path}/app"), profile).await;
+        assert_eq!(answer.pointers(), [format!("/{field}")]);
+        assert!(answer.text().contains("write {secret: NAME} here"), "{}", answer.text());
+    }
+}
+
 async fn with_header(
     fixture: &Fixture,
     method: Method,

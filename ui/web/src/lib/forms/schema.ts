@@ -24,7 +24,6 @@ export interface Schema {
   format?: string;
   readOnly?: boolean;
   writeOnly?: boolean;
-  deprecated?: boolean;
 }
 
 export type Schemas = Record<string, Schema>;
@@ -149,7 +148,7 @@ function example(schema: Schema): string | undefined {
 
 /** The field for a value that takes one of several forms. */
 function fieldOfForms(base: Base, schema: Schema, forms: Schema[], all: Schemas, depth: number): Field {
-  const variants = forms.map((one) => resolve(one, all)).filter((one) => !one.deprecated);
+  const variants = forms.map((one) => resolve(one, all));
   if (variants.every((one) => one.properties?.["type"]?.enum)) {
     return { ...base, type: "object", fields: fieldsOf(schema, all, depth + 1) };
   }

@@ -64,6 +64,10 @@ const SECRET_URL = new Set<unknown>(["slack", "mattermost", "teams"]);
 
 /** A field with only the forms that its object allows. A value in another form stays in sight, so that it can be corrected. */
 export function narrowed(field: Variants, form: string, object: Record<string, unknown>): Variants {
+  // Only a counter that has `prometheus` already may keep it.
+  if (field.name === "parse") {
+    return { ...field, words: field.words.filter((word) => word !== "prometheus" || form === word) };
+  }
   if (field.name !== "url" || !SECRET_URL.has(object["preset"])) {
     return field;
   }

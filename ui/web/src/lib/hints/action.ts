@@ -58,7 +58,7 @@ export const action: Hints = withRare(RARE, {
   batch: {
     ...NOT_FOR_PLAYBOOKS,
     label: "Batch size",
-    hint: "An older form: prefer a job that goes host by host. Each group of this many hosts waits for the previous group.",
+    hint: "Each group of this many hosts waits for the previous group.",
   },
   batch_pause: {
     ...NOT_FOR_PLAYBOOKS,
@@ -77,7 +77,7 @@ export const action: Hints = withRare(RARE, {
   health: {
     ...NOT_FOR_PLAYBOOKS,
     label: "Health check",
-    hint: "An older form: prefer a check in a job. This script runs on each host afterwards, without sudo, until it succeeds. If the timeout comes first, no further group begins.",
+    hint: "This script runs on each host afterwards, without sudo, until it succeeds. If the timeout comes first, no further group begins.",
   },
   parameters: "Values that the action asks for when it is run. Scripts get them as environment variables.",
   ...PARAMETERS,

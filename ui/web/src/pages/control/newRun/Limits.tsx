@@ -39,7 +39,7 @@ export function Limits({ wanted, set, wrong }: Part) {
           />
         </div>
       )}
-      <Fold title="Timeout and older options" isNeeded={RARE.some((key) => wanted[key] !== "")}>
+      <Fold title="Timeout and more options" isNeeded={RARE.some((key) => wanted[key] !== "")}>
         <div className="two">
           <SpanField label="Timeout" placeholder="60s" {...text("timeout")} onChange={(timeout) => set({ timeout })} />
           {isSpread(wanted) && (
