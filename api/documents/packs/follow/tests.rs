@@ -137,7 +137,8 @@ fn a_copy_gets_only_its_scripts_fixed_and_only_once() {
 fn a_script_is_recognised_by_its_content_alone_and_despite_a_stored_line_as_of() {
     let line = "\nas_of=0.3.0 # It has all fixes, but prints only the metrics of that release.\n";
     let today = shipped_in(VERSION, "counter", "certificates");
-    for (version, _) in RECORDED {
+    // 0.2.0 did not have this pack.
+    for (version, _) in &RECORDED[1..] {
         let mut copy = shipped_in(version, "counter", "certificates");
         copy["name"] = json!("tls");
         copy["labels"] = json!({});
