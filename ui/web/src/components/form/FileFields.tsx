@@ -1,5 +1,6 @@
 import type { Field } from "../../lib/forms/schema";
 import { nameOf } from "../../lib/setup/plan";
+import { contentOfFile } from "../../lib/uploads";
 import { LazyEditor } from "../editor/LazyEditor";
 import { FieldError } from "../parts";
 import type { FormState } from "./field";
@@ -36,18 +37,8 @@ export function FileFields({ fields, state }: { fields: Field[]; state: FormStat
               if (!file) {
                 return;
               }
-              const bytes = new Uint8Array(await file.arrayBuffer());
               const { content: _c, content_base64: _b, ...kept } = value;
-              const others = { ...kept, name: value["name"] || nameOf(file.name) };
-              try {
-                onChange({ ...others, content: new TextDecoder("utf-8", { fatal: true }).decode(bytes) });
-              } catch {
-                let binary = "";
-                for (let at = 0; at < bytes.length; at += 0x8000) {
-                  binary += String.fromCharCode(...bytes.subarray(at, at + 0x8000));
-                }
-                onChange({ ...others, content_base64: btoa(binary) });
-              }
+              onChange({ ...kept, name: value["name"] || nameOf(file.name), ...(await contentOfFile(file)) });
             }}
           />
         </label>

@@ -1,5 +1,7 @@
 /** Puts the values of variables into queries and texts, by the rules of Grafana's data source for Prometheus. */
 
+import { regexEscaped } from "../promql/quote";
+
 /** What a variable stands for at present. */
 export interface Binding {
   values: string[];
@@ -31,7 +33,7 @@ function replaced(text: string, bindings: Bindings, write: (binding: Binding, fo
 }
 
 function patternOf(values: string[]): string {
-  const choices = values.map((value) => value.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&")).join("|");
+  const choices = values.map(regexEscaped).join("|");
   return values.length > 1 ? `(${choices})` : choices;
 }
 

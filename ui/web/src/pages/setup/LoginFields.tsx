@@ -6,6 +6,7 @@ import { CopyBlock } from "../../components/CopyBlock";
 import { Masked } from "../../components/form/Masked";
 import { authorizeCommand, KEY_BYTES_MAX, MADE_KEY_SECRET, needsPassphrase } from "../../lib/setup/key";
 import type { Existing, FormErrors, HostsForm } from "../../lib/setup/plan";
+import { textOfFile } from "../../lib/uploads";
 import { requestMadeKey } from "./AuthorizeKey";
 
 interface Props {
@@ -99,8 +100,8 @@ function OwnKey({ form, onChange, errors }: Props) {
   const read = (file: File | null) => {
     if (file && file.size > KEY_BYTES_MAX) {
       say(`${file.name} is too large for a private key.`, true);
-    } else {
-      file?.text().then((key) => onChange({ key }), sayProblem);
+    } else if (file) {
+      textOfFile(file).then((key) => onChange({ key }), sayProblem);
     }
     // Otherwise the same file could not be chosen again.
     reset.current?.();
