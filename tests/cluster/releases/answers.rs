@@ -10,6 +10,22 @@ use rscaler_test_support::wait::until;
 /// A release has hundreds of answers, and each linearizable read waits until the leader has heard from a majority.
 const CONCURRENT_READS: usize = 16;
 
+/// The sentences of recorded runs and tasks that the API has reworded, each with today's exact wording.
+const REWORDED: [(&str, &str); 6] = [
+    ("add the node at $address", "add the host at $address"),
+    ("put the node into service", "put the host into service"),
+    ("take the node out of service", "take the host out of service"),
+    ("delete the node and its machine", "delete the host and its machine"),
+    (
+        "node `gone` has no ssh-profile: it can't be logged in to",
+        "host `gone` has no ssh-profile: it can't be logged in to",
+    ),
+    (
+        "node `gone` has no ssh-profile, so it can't be reached over SSH",
+        "host `gone` has no ssh-profile, so it can't be reached over SSH",
+    ),
+];
+
 /// Checks that the peer at `place` gives each recorded answer for its path.
 pub(super) async fn assert_answers(
     plane: &Plane,
@@ -25,7 +41,26 @@ pub(super) async fn assert_answers(
 pub(super) async fn lost_at(plane: &Plane, place: usize, path: &str, then: &Value) -> Vec<String> {
     let fresh = format!("{path}{}consistency=linearizable", if path.contains('?') { '&' } else { '?' });
     let now = until(path, STARTING, || plane.ask(place, Method::GET, &fresh, None)).await;
-    lost(path, then, &now)
+    let mut expected = then.clone();
+    // Events keep their stored sentences.
+    if !path.starts_with("events") {
+        reword(&mut expected);
+    }
+    lost(path, &expected, &now)
+}
+
+/// Replaces the sentences that [`REWORDED`] lists.
+fn reword(answer: &mut Value) {
+    match answer {
+        Value::Object(fields) => fields.values_mut().for_each(reword),
+        Value::Array(items) => items.iter_mut().for_each(reword),
+        Value::String(text) => {
+            if let Some((_, today)) = REWORDED.iter().find(|(recorded, _)| recorded == text) {
+                *text = today.to_string();
+            }
+        }
+        _ => {}
+    }
 }
 
 /// What `then` has and `now` lacks. Later versions may add fields, and timelines and lists of objects, runs and events may grow.
