@@ -223,3 +223,28 @@ pub fn text_in(
     }
     Ok(text)
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn a_stored_value_is_decoded_only_when_it_is_used_as_text() {
+        let keyring = Keyring::generate().unwrap();
+        let name = Name::new("deploy").unwrap();
+        let file = |bytes: &[u8]| Found::File(name.clone(), bytes.into());
+        let marked = "\u{feff}uptime";
+        let utf16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let secret =
+            Found::Sealed(name.clone(), keyring.seal(&Secret::path(&name), marked.as_bytes()).unwrap());
+        for value in [Found::Inline(marked.to_string()), file(marked.as_bytes()), file(&utf16), secret] {
+            assert_eq!(value.text(&keyring).unwrap(), "uptime");
+        }
+        assert_eq!(file(&utf16).bytes(&keyring).unwrap(), utf16);
+        assert_eq!(
+            file(b"uptime\n# a\xf1o").text(&keyring).unwrap_err().to_string(),
+            "the file `deploy`: line 2 is in another encoding: save the file as UTF-8"
+        );
+    }
+}

@@ -138,7 +138,7 @@ test("a key that the host refuses leaves nothing behind, and can be corrected", 
   await page.getByRole("textbox", { name: "User" }).fill(host.user);
   await page
     .locator("input[type=file]")
-    .setInputFiles({ name: "key", mimeType: "text/plain", buffer: Buffer.from(wrong) });
+    .setInputFiles({ name: "key", mimeType: "text/plain", buffer: Buffer.from(`\ufeff${wrong}`, "utf16le") });
   const passphrase = page.getByRole("textbox", { name: "Passphrase" });
   await passphrase.fill("mistyped");
   await page.getByRole("button", { name: "Connect to 1 host" }).click();
