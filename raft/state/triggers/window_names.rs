@@ -1,8 +1,7 @@
 //! Encodes a hold as the name of a maintenance window, and decodes it again.
 //!
-//! `Held::Maintenance`, the `Environment` of watches and the API's `muted_by` are released, and can only name a window. A new
-//! variant of `Held` or field of `Alarm` would break Rust programs. So a cordon and a drain have placeholder names there. Alarms
-//! store these names, so they must never change.
+//! The stored `Held::Maintenance` can only name a window, so a cordon and a drain have placeholder names there. These names must never
+//! change. The API shows the decoded hold instead.
 
 use crate::State;
 use crate::triggers::windows::OpenWindows;
@@ -12,7 +11,7 @@ use rscaler_model::{Kind, Name, Subject, WindowPart};
 const CORDON: &str = "rscaler.cordon";
 const DRAIN: &str = "rscaler.drain";
 
-/// The value for a released field that can only name a maintenance window.
+/// The value for a stored field that can only name a maintenance window.
 pub fn window_name(hold: &TriggerHold) -> Name {
     let placeholder = match hold {
         TriggerHold::Window(name) => return name.clone(),
