@@ -448,9 +448,6 @@ fn own_phrases_searched(files: &BTreeMap<String, String>) -> Vec<(&str, &str)> {
 #[test]
 fn no_code_decides_by_our_own_sentences() {
     let allowed = [
-        // Released Rust items carry these errors as plain strings.
-        ("api/client/lib.rs", "UNTRUSTED"),
-        ("raft/replication/engine/network/client.rs", "HUNG_UP"),
         // These are markers in stored scripts and files.
         ("api/documents/packs/follow/copies.rs", "EXPLANATION"),
         ("api/documents/packs/follow/mod.rs", "FIRST_LINE"),

@@ -24,7 +24,7 @@ use rscaler_state::State;
 
 pub use self::changes::right_to_change;
 use crate::caller::Caller;
-pub use crate::starter::{may_operate, may_operate_in};
+pub use crate::starter::may_operate;
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
 

@@ -7,13 +7,9 @@ use super::caller;
 use super::places;
 use rscaler_types::ResourceRef;
 
-/// Whether the sender of a request may currently run commands on `node`. The control plane itself may run them on any host.
-pub fn may_operate(state: &State, origin: &Origin, node: &Name) -> bool {
-    may_operate_in(state, origin, node, None)
-}
-
-/// Like `may_operate`, but within a run, where a grant for the run's job also counts.
-pub fn may_operate_in(state: &State, origin: &Origin, node: &Name, run: Option<RunId>) -> bool {
+/// Whether the sender of a request may currently run commands on `node`. Within a run, a grant for the run's job also counts.
+/// The control plane itself may run them on any host.
+pub fn may_operate(state: &State, origin: &Origin, node: &Name, run: Option<RunId>) -> bool {
     if !origin.actor.is_client() {
         return true;
     }

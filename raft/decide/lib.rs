@@ -16,6 +16,3 @@ pub mod shrinking;
 pub mod spread;
 pub mod threshold;
 pub mod watch;
-
-// This re-export lets other programs import the module as `clock` from this crate.
-pub use rscaler_model::wall_clock as clock;

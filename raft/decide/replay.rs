@@ -50,51 +50,21 @@ pub struct Stay {
     pub unmeasured: BTreeSet<Name>,
 }
 
-/// The stays of nodes that are still there, for the arguments of [`replay`].
-pub(super) fn present_stays<'a>(
-    nodes: &[(Name, Timestamp)],
-    keys: impl Iterator<Item = &'a SeriesKey>,
-    unmeasured: &BTreeSet<(Name, Name)>,
-    from: Timestamp,
-) -> Vec<Stay> {
-    let mut all: BTreeMap<Name, Timestamp> =
-        keys.filter_map(|key| Some((Name::new(&key.node).ok()?, from))).collect();
-    all.extend(nodes.iter().cloned());
-    all.into_iter().map(|(node, joined)| present_stay(node, joined, unmeasured)).collect()
+impl Stay {
+    /// The stay of a host that is still in the cluster, and on which all counters are measured.
+    pub fn since(node: Name, joined: Timestamp) -> Stay {
+        Stay { place: node.to_string(), joined, left: None, unmeasured: BTreeSet::new(), node }
+    }
 }
 
-fn present_stay(node: Name, joined: Timestamp, unmeasured: &BTreeSet<(Name, Name)>) -> Stay {
-    let unmeasured =
-        unmeasured.iter().filter(|(_, on)| *on == node).map(|(counter, _)| counter.clone()).collect();
-    Stay { place: node.to_string(), joined, left: None, unmeasured, node }
-}
-
-/// Evaluates `trigger` with the samples of `series`, which must be series of the cluster's nodes. Samples outside
-/// `from..=to` are left out. Samples that are out of order are not evaluated, as in apply. `nodes` are the nodes of the
-/// cluster, each with when it was created, because data can also be missing on a node that never had a sample. Returns the
-/// first firings, at most [`FIRINGS_MAX`].
+/// Evaluates `trigger` with the samples of `series`, which must be series of the cluster's hosts. Returns the first firings, at most
+/// [`FIRINGS_MAX`]. Samples outside `from..=to` are left out. Samples that are out of order are not evaluated, as in `apply`.
 ///
-/// `unmeasured` has pairs of a counter and a node on which it is not measured. No data is missing there.
+/// `stays` lists the hosts, because data can also be missing on a host that never had a sample. The stays of one name must be in
+/// chronological order.
 ///
 /// Memory: the next sample of each series, and its last `HISTORY_MAX` ones.
 pub fn replay<S>(
-    trigger: &Trigger,
-    series: impl IntoIterator<Item = Stored<S>>,
-    nodes: &[(Name, Timestamp)],
-    unmeasured: &BTreeSet<(Name, Name)>,
-    from: Timestamp,
-    to: Timestamp,
-) -> Vec<WouldHaveFired>
-where
-    S: IntoIterator<Item = Sample>,
-{
-    let series: Vec<_> = series.into_iter().collect();
-    let stays = present_stays(nodes, series.iter().map(|(key, ..)| key), unmeasured, from);
-    replay_stays(trigger, series, &stays, from, to)
-}
-
-/// Evaluates a trigger like [`replay`], but nodes may join and leave the cluster. The stays of one name must be in chronological order.
-pub fn replay_stays<S>(
     trigger: &Trigger,
     series: impl IntoIterator<Item = Stored<S>>,
     stays: &[Stay],

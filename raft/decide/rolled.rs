@@ -5,13 +5,12 @@
 //! values: for `> 4`, the maximum. Otherwise the condition must have held all the time, so it must also hold for the
 //! other value. Firings that are not proven in one of these ways are not found.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::replay::{Stay, WouldHaveFired, present_stays, replay_stays};
+use super::replay::{Stay, WouldHaveFired, replay};
 use super::watch::Sample;
 use crate::hold::FRESH_INTERVALS;
-use rscaler_model::{Aggregate, Matching, Name, Operator, SeriesKey, Timestamp, Trigger};
+use rscaler_model::{Aggregate, Matching, Operator, SeriesKey, Timestamp, Trigger};
 
 /// The stored data of a series at one time: a sample, or the minimum and the maximum of a period that begins then.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -48,23 +47,9 @@ impl Kept {
     }
 }
 
-/// Like [`super::replay::replay`], for series of which some times are rolled up. `rolled_up` describes the two kinds of rollups, the
+/// Like [`replay`], for series of which some times are rolled up. `rolled_up` describes the two kinds of rollups, the
 /// one for older data first: the time before which nothing finer is stored, and the length of its periods, both in ms.
 pub fn replay_kept(
-    trigger: &Trigger,
-    series: &[(SeriesKey, Duration, Vec<Kept>)],
-    nodes: &[(Name, Timestamp)],
-    unmeasured: &BTreeSet<(Name, Name)>,
-    rolled_up: [(i64, i64); 2],
-    from: Timestamp,
-    to: Timestamp,
-) -> Vec<WouldHaveFired> {
-    let stays = present_stays(nodes, series.iter().map(|(key, ..)| key), unmeasured, from);
-    replay_kept_stays(trigger, series, &stays, rolled_up, from, to)
-}
-
-/// Evaluates a trigger like [`replay_kept`], but nodes may join and leave the cluster.
-pub fn replay_kept_stays(
     trigger: &Trigger,
     series: &[(SeriesKey, Duration, Vec<Kept>)],
     stays: &[Stay],
@@ -86,7 +71,7 @@ pub fn replay_kept_stays(
         });
         (key.clone(), *interval, samples)
     });
-    replay_stays(trigger, series, stays, from, to)
+    replay(trigger, series, stays, from, to)
 }
 
 /// Which value of a period can prove that a condition held.
@@ -139,7 +124,7 @@ mod tests {
     /// When a trigger would have fired and recovered, in minutes. `values` has the minimum and the maximum of five
     /// periods.
     fn fired(op: Operator, hold_mins: u64, values: [(f64, f64); 5]) -> Vec<(i64, Option<i64>)> {
-        let name = |text| Name::new(text).unwrap();
+        let name = |text| rscaler_model::Name::new(text).unwrap();
         let condition =
             Condition { counter: name("load1"), instance: None, op, threshold: 4.0, recover: None };
         let trigger = Trigger {
@@ -175,8 +160,7 @@ mod tests {
         let found = replay_kept(
             &trigger,
             &series,
-            &[],
-            &BTreeSet::new(),
+            &[Stay::since(name("web01"), Timestamp(0))],
             [(0, 12 * MINUTES), (to.0, MINUTES)],
             Timestamp(0),
             to,

@@ -26,9 +26,6 @@ use rscaler_state::limits;
 
 /// How long a proposal is retried while no leader can be found, before the caller gets an error.
 pub const TIMEOUT: Duration = Duration::from_secs(10);
-/// Another name for [`TIMEOUT`].
-pub const PATIENCE: Duration = TIMEOUT;
-
 /// The time of this machine's clock, for commands that are proposed. Code that applies entries uses the replicated
 /// clock instead.
 #[expect(clippy::disallowed_methods, reason = "proposers report the time to the control plane")]

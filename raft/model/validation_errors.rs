@@ -28,11 +28,6 @@ impl ValidationErrors {
         }
     }
 
-    /// The name of [`Self::require`] in earlier releases.
-    pub fn need(&mut self, holds: bool, pointer: &str, detail: &str) {
-        self.require(holds, pointer, detail);
-    }
-
     /// Checks that a duration is from `least` to `most`.
     pub fn duration(&mut self, pointer: &str, value: Duration, least: Duration, most: Duration) {
         if value < least || value > most {

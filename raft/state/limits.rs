@@ -37,9 +37,6 @@ use rscaler_command::restore::ProviderAnswer;
 use rscaler_command::{Change, Command, FieldError, Rejection, RejectionKind, What};
 pub use rscaler_model::{ACTION_BYTES_MAX, STEPS_MAX};
 use rscaler_model::{Action, DAY, File, KIB, MIB, Spec};
-
-/// The largest encoded row of the state. A checkpoint refuses larger rows, because they could not be read again.
-pub const ROW_BYTES_MAX: usize = rscaler_codec::BYTES_MAX;
 /// The largest encoded command: the largest file with its name, labels and description. It must fit into a frame between
 /// peers and a record of the log.
 ///

@@ -1,4 +1,4 @@
-//! Facts that are encoded as text, because a released type has only a string for them. `Display` writes each fact, and `read` parses it.
+//! Facts that are encoded as text, because a stored type has only a string for them. `Display` writes each fact, and `read` parses it.
 //!
 //! These texts are a format: they are stored, and peers of other releases write them too. Don't reword them. Store a new fact as a field.
 

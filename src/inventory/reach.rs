@@ -31,9 +31,10 @@ impl<'a> Reach<'a> {
     /// Whether it may reach this node now.
     pub fn allows(&self, state: &State, node: &Name) -> bool {
         self.task.node.as_ref() == Some(node)
-            || self.origin.as_ref().is_some_and(|origin| {
-                rscaler_access::may_operate_in(state, origin, node, Some(self.task.run))
-            })
+            || self
+                .origin
+                .as_ref()
+                .is_some_and(|origin| rscaler_access::may_operate(state, origin, node, Some(self.task.run)))
             || self.step.get_or_init(|| self.nodes_of_step(state)).contains(node)
     }
 

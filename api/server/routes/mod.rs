@@ -89,7 +89,6 @@ pub(crate) use files::puts::fuzz_puts;
 use resources::describe_kinds;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use resources::fuzz_documents;
-#[allow(deprecated)]
 pub use resources::hash_password;
 pub(crate) use router::filter;
 #[cfg(any(test, feature = "fuzz"))]

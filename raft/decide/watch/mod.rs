@@ -199,9 +199,6 @@ pub enum TriggerEvent {
 
 /// The key of an [`Alarm`]: with `per: node` the node, with `per: series` a hash of the series, otherwise `None`.
 pub type AlarmKey = Option<Name>;
-/// The name of [`AlarmKey`] in earlier releases.
-pub type Unit = AlarmKey;
-
 /// A series that is watched.
 struct Member {
     key: Arc<SeriesKey>,

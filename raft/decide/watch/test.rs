@@ -7,7 +7,7 @@ use std::time::Duration;
 use proptest::prelude::*;
 
 use super::*;
-use crate::replay::replay;
+use crate::replay::{Stay, replay};
 use rscaler_model::{
     Aggregate, Condition, Conditions, Data, Held, Matching, NoData, OnFailure, Operator, Per, Standing, Step,
     Target, Trigger, TriggerReport, TriggerSource,
@@ -921,7 +921,9 @@ proptest! {
             let (counter, node, instance) = FLEET[i];
             (key(counter, node, instance), INTERVAL, samples)
         });
-        let found = replay(&trigger, series, &[], &BTreeSet::new(), Timestamp(0), live.world.wall);
+        let hosts = BTreeSet::from_iter(FLEET.map(|(_, node, _)| name(node)));
+        let stays = Vec::from_iter(hosts.into_iter().map(|host| Stay::since(host, Timestamp(0))));
+        let found = replay(&trigger, series, &stays, Timestamp(0), live.world.wall);
         let mut expected = Vec::new();
         let mut open: BTreeMap<AlarmKey, usize> = BTreeMap::new();
         for event in &live.events {

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::variable_use::{Use, use_in};
-use crate::{
-    ActionKind, Arguments, Job, Parameter, Step, ValidationErrors, Value, check_job, check_job_values,
-};
+use crate::object::check_job;
+use crate::{ActionKind, Arguments, Job, Parameter, Step, ValidationErrors, Value, check_job_values};
 
 impl Job {
     /// Like [`check_job_values`], but also refuses an empty parameter that a script reads.
@@ -30,7 +29,7 @@ impl Job {
     }
 }
 
-pub(crate) fn check(job: &Job, errors: &mut ValidationErrors) {
+pub(super) fn check(job: &Job, errors: &mut ValidationErrors) {
     let is_needed = |it: &Parameter| {
         it.is_needed() || it.default.is_none() && job.steps.iter().any(|step| needs_value(step, &it.name))
     };

@@ -1,12 +1,22 @@
 //! The rules and stored forms of earlier feature levels. Old logs replay through them, so their results must never change.
 
-pub(crate) mod job;
+mod job;
 pub(crate) mod old_forms;
 pub mod task_text;
 pub mod variable_use;
 
 use crate::level::PUSHED_LABELS;
-use crate::{Action, Counter, CounterSource};
+use crate::{Action, Counter, CounterSource, Spec, ValidationErrors};
+
+/// [`crate::ObjectContent::check`] below [`crate::level::PARSED_SCRIPTS`]. A trigger needs steps or receivers, and a job's webhook must
+/// also fill the optional parameters that a script reads.
+pub fn check_content(spec: &Spec, errors: &mut ValidationErrors) {
+    match spec {
+        Spec::Job(job) => job::check(job, errors),
+        Spec::Trigger(trigger) => trigger.check_fields(true, errors),
+        spec => spec.content().check(errors),
+    }
+}
 
 impl Counter {
     /// Whether it may have series of a whole cluster at this feature level.

@@ -45,11 +45,6 @@ pub fn stage_of_failure(failure: &TaskFailure) -> Option<String> {
     }
 }
 
-/// The `stage` that lists these missed hosts. `None` if their names don't fit.
-pub fn stage_of_missed(nodes: &[Name]) -> Option<String> {
-    with_names(MISSED, nodes)
-}
-
 /// Parses a `stage`. The type of the task's action is needed because `following` is also a valid name of a host.
 pub fn checkpoint_in_stage(stage: &str, action_type: &str) -> Option<TaskCheckpoint> {
     if let Some(boot_id) = stage.strip_prefix(REBOOTING) {
@@ -143,40 +138,4 @@ fn with_positions(words: &str, positions: &[u32]) -> String {
 
 fn positions(list: &str) -> Vec<u32> {
     list.split_whitespace().filter_map(|position| position.parse().ok()).collect()
-}
-
-// Only programs that were written for a release use the items below. rscaler itself uses `rscaler_state::task_facts`.
-impl Task {
-    /// The hosts on which the task has failed, if its texts say that it has succeeded on all others.
-    pub fn failed_nodes(&self) -> Option<FailedNodes> {
-        match failure_of(self)? {
-            TaskFailure::Cordoned => None,
-            TaskFailure::Unreachable(nodes) => Some(FailedNodes { nodes, were_unreachable: true }),
-            TaskFailure::FailedOn(nodes) => Some(FailedNodes { nodes, were_unreachable: false }),
-            _ => Some(FailedNodes { nodes: vec![self.node.clone()?], were_unreachable: false }),
-        }
-    }
-
-    /// Whether the task's `reason` says that no connection to its host could be made.
-    pub fn has_not_reached(&self) -> bool {
-        self.state == TaskState::Failed
-            && self.exit_code.is_none()
-            && self.reason.as_deref().is_some_and(says_unreachable)
-    }
-}
-
-/// The hosts on which a task has failed.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct FailedNodes {
-    /// Their names.
-    pub nodes: Vec<Name>,
-    /// Whether none of them has answered at all.
-    pub were_unreachable: bool,
-}
-
-impl FailedNodes {
-    /// `None` if the names take too much room.
-    pub fn to_stage(&self) -> Option<String> {
-        with_names(if self.were_unreachable { NOT_REACHED } else { FAILED_ON }, &self.nodes)
-    }
 }

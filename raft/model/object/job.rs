@@ -191,13 +191,12 @@ impl ObjectContent for Job {
     }
 
     fn check(&self, errors: &mut ValidationErrors) {
-        // This method is released, so it keeps the old rules. Today's rules are in `check_job`.
-        crate::frozen::job::check(self, errors);
+        check_job(self, &Parameter::is_needed, errors);
     }
 }
 
 /// Validates a job. Its webhook must give a value to each parameter for which `is_needed` returns true.
-pub fn check_job(job: &Job, is_needed: &dyn Fn(&Parameter) -> bool, errors: &mut ValidationErrors) {
+pub(crate) fn check_job(job: &Job, is_needed: &dyn Fn(&Parameter) -> bool, errors: &mut ValidationErrors) {
     errors.require(!job.steps.is_empty(), "/steps", "give 1 to 64 steps");
     let names_job = job.steps.first().is_some_and(|step| step.target == Target::Job);
     errors.require(!names_job, "/steps", "a job can't name another job");

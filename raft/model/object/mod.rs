@@ -58,7 +58,8 @@ pub use self::file::File;
 pub use self::group::Group;
 pub use self::identity_provider::IdentityProvider;
 pub use self::inventory::{FollowReport, FollowedInventory, InventorySource};
-pub use self::job::{Job, JobCall, JobWebhook, check_job, check_job_values, matches_any};
+pub(crate) use self::job::check_job;
+pub use self::job::{Job, JobCall, JobWebhook, check_job_values, matches_any};
 pub use self::jvm_profile::{JvmProfile, JvmTransport};
 pub use self::machine_profile::{MachineProfile, Supply};
 pub use self::maintenance_window::{MaintenanceWindow, Recurrence, WindowPart, WindowScope};
@@ -78,7 +79,7 @@ pub use self::ssh_profile::{HostKeyPolicy, SshOptions, SshProfile};
 pub use self::token::{FederatedLogin, Token, TokenHash};
 pub use self::trigger::conditions::{Aggregate, Condition, Conditions, Matching, NoData, Operator};
 pub(crate) use self::trigger::{EncodedTrigger, TriggerFields};
-pub use self::trigger::{Expression, GiveUp, Per, Trigger, TriggerSource, check_trigger};
+pub use self::trigger::{Expression, GiveUp, Per, Trigger, TriggerSource};
 pub use self::user::{PasswordHash, PasswordMark, User};
 use super::{
     Actor, Credential, Name, References, Step, Timestamp, ValidationErrors, level, old_forms, stored,

@@ -140,7 +140,7 @@ impl Step {
     /// How long a step may collect evidence, unless it has a `timeout`.
     pub const EVIDENCE_TIMEOUT: Duration = Duration::from_secs(20);
 
-    /// Returns the placeholder that the field `action` holds if `inline` is set. Programs of earlier releases see this name.
+    /// Returns the placeholder that the field `action` holds if `inline` is set. It is stored, so it must not change.
     pub fn name_of_inline() -> Name {
         Name::new("rscaler.inline").expect("this is a name")
     }

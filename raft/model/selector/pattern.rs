@@ -1,7 +1,6 @@
 //! The conditions `key=~pattern` and `key!~pattern`, as in PromQL.
 //!
-//! [`LabelCondition`] can't get new variants, because other programs match on it. So a pattern is stored as a value that begins with
-//! [`MARK`], and no other value can begin with that mark.
+//! A pattern is stored as the value of a [`LabelCondition`], and begins with [`MARK`]. No other value can begin with that mark.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

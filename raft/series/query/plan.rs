@@ -58,17 +58,13 @@ pub struct QueryPlan {
     pub(crate) across: Option<Agg>,
     pub(crate) limits: Limits,
     pub(crate) series: Vec<SeriesPlan>,
+    /// The coarsest resolution that fits the query's step. Finer data is read for times that are not rolled up yet, and coarser
+    /// data for times for which finer data is no longer kept.
     resolution: Resolution,
     samples: u64,
 }
 
 impl QueryPlan {
-    /// The coarsest resolution that fits the query's step. Finer data is read for times that are not rolled up yet, coarser
-    /// data for times for which finer data is no longer kept.
-    pub fn resolution(&self) -> Resolution {
-        self.resolution
-    }
-
     /// The blocks that will be read, in order, so that the caller can prefetch them.
     pub fn blocks(&self) -> impl Iterator<Item = &BlockId> {
         self.series.iter().flat_map(|series| &series.sources).filter_map(|source| match &source.what {

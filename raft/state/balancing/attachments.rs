@@ -2,28 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::target_groups::{instance_of, is_compared, wants};
+use super::target_groups::{instance_of, is_compared};
 use crate::text::shorten;
 use crate::{Notice, State};
 use rscaler_command::{Attachment, Outcome, Rejection, Reply};
-use rscaler_decide::observed_targets::Want;
 use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{MachineStage, Name, Registration, Scaling};
 
 impl State {
-    /// Returns the hosts of a cluster whose registration has to change, each with the wanted registration state.
-    pub fn wanted_attachments(&self, cluster: &Name) -> Vec<(&Name, Attachment)> {
-        let nodes = self.nodes_of(cluster).filter(|node| is_compared(self, node)).collect();
-        let mut changes = Vec::new();
-        for (node, want) in wants(self, cluster, nodes) {
-            let wanted = if want.is_out() { Attachment::Detached } else { Attachment::Attached };
-            if want != Want::Unchanged && *self.attachment(node) != wanted {
-                changes.push((node, wanted));
-            }
-        }
-        changes
-    }
-
     /// The registration state of a host in the AWS load balancers.
     pub fn attachment(&self, node: &Name) -> &Attachment {
         &self.balancing.host(node).attachment

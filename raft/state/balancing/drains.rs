@@ -9,7 +9,7 @@ use super::{Absence, HealthGate};
 use crate::State;
 use crate::history::NewFact;
 use rscaler_command::Attachment;
-use rscaler_model::holds::{NotBack, words};
+use rscaler_model::holds::NotBack;
 use rscaler_model::{Actor, FactType, Name, Origin, Run, RunId, Timestamp, stored};
 
 /// One tick ends the alert suppression of at most this many hosts.
@@ -131,10 +131,6 @@ impl State {
 
     /// Why a host does not serve yet, although its run no longer drains it. Returns `None` if it serves, or if the run does not wait for
     /// it.
-    pub fn why_not_back(&self, node: &Name) -> Option<&'static str> {
-        self.not_back(node).map(words::not_back)
-    }
-
     pub(crate) fn not_back(&self, node: &Name) -> Option<NotBack> {
         let cluster = &self.node(node)?.cluster;
         self.balancing.host(node).turn.filter(|turn| turn.must_return)?;

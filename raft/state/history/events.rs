@@ -178,8 +178,7 @@ impl State {
     }
 }
 
-/// Marks an incomplete fact with the cause `Unknown`. Its kind is then `Refused`, which needs no subject: the released
-/// `EventKind` can't get a variant for this.
+/// Marks an incomplete fact with the cause `Unknown`. Its kind is then `Refused`, which needs no subject.
 pub(super) fn kind_or_fallback(fact: &mut Fact, evidence: Vec<Evidence>) -> EventKind {
     released::kind_of(fact, evidence).unwrap_or_else(|| {
         fact.cause = Some(FactCause::Unknown);

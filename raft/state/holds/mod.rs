@@ -12,7 +12,6 @@ use rscaler_model::holds::{HoldReport, StepWait, StepWaitReport, TaskWait, Trigg
 use rscaler_model::{AlarmReport, Alert, Held, Kind, Name, RunId, Subject, TaskId, Timestamp, WindowPart};
 
 use crate::triggers::window_names::hold_named;
-pub use crate::triggers::window_names::window_name;
 
 /// Returns, for each of these alerts of a trigger, the hold that keeps its messages from being sent.
 pub fn of_messages<'a>(
@@ -55,14 +54,6 @@ pub fn of_run(state: &State, id: RunId) -> Option<StepWaitReport> {
 /// Why a queued task has no peer yet. Looks at all peers, and is not for use in `apply`.
 pub fn of_task(state: &State, id: TaskId) -> Option<TaskWait> {
     state.task_wait(id)
-}
-
-impl State {
-    /// For each of these alerts of a trigger, the maintenance window that holds back its messages.
-    pub fn mutes_of<'a>(&self, trigger: &Name, alerts: impl Iterator<Item = &'a Alert>) -> Vec<Option<Name>> {
-        let reports = of_messages(self, trigger, alerts);
-        reports.into_iter().map(|report| Some(window_name(&report?.hold))).collect()
-    }
 }
 
 fn active_subjects<'a>(state: &'a State, trigger: &'a Name) -> impl Iterator<Item = &'a Subject> {

@@ -13,9 +13,9 @@ use rscaler_command::{
     Change, Changed, Effect, Expect, FieldError, Outcome, Rejection, RejectionKind, Reply,
 };
 use rscaler_model::{
-    Actor, Conditions, Counter, Ec2Profile, FactType, Group, HostKeyPolicy, Job, JvmProfile, Kind,
-    MaintenanceWindow, Meta, Name, Node, Object, Origin, PlanId, Revision, Role, ScalingPolicy, Spec,
-    SshProfile, Token, TokenHash, Trigger,
+    Actor, Conditions, Counter, Ec2Profile, FactType, Group, Job, JvmProfile, Kind, MaintenanceWindow, Meta,
+    Name, Node, Object, Origin, PlanId, Revision, Role, ScalingPolicy, Spec, SshProfile, Token, TokenHash,
+    Trigger,
 };
 
 /// Limit (Documents): The number of objects that one request may change. This includes the hosts that are deleted with a cluster's
@@ -621,11 +621,6 @@ impl State {
     pub fn valid_token(&self, name: &Name) -> Option<&Token> {
         let Some(Spec::Token(token)) = self.spec(Kind::Token, name) else { return None };
         token.expires.is_none_or(|at| at > self.globals.clock.wall).then_some(&**token)
-    }
-
-    /// The host key policy of a node; `None` if it has no SSH profile.
-    pub fn host_key_policy(&self, node: &Name) -> Option<&HostKeyPolicy> {
-        self.ssh_profile(self.node(node)?.ssh_profile.as_ref()?).map(|profile| &profile.host_key)
     }
 }
 

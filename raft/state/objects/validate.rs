@@ -22,7 +22,7 @@ use super::versioned;
 use crate::State;
 use crate::limits::JUMPS_MAX;
 use rscaler_command::FieldError;
-use rscaler_model::{BackupPlan, Credential, Kind, Name, Object, Parameter, Spec, ValidationErrors, When};
+use rscaler_model::{BackupPlan, Credential, Kind, Name, Object, Spec, ValidationErrors, When};
 use rscaler_util::encodings::Missing;
 
 /// The largest credential that is sealed in its object; a private key takes some 3 KiB.
@@ -141,9 +141,5 @@ fn follow_jumps(draft: &Draft<'_>, from: Option<&Name>, profile: &Name) -> Resul
 
 /// Runs the checks of an object that need no other object.
 pub(super) fn check_content(_: &State, spec: &Spec, errors: &mut ValidationErrors) {
-    match spec {
-        Spec::Job(job) => rscaler_model::check_job(job, &Parameter::is_needed, errors),
-        Spec::Trigger(trigger) => rscaler_model::check_trigger(trigger, errors),
-        spec => spec.content().check(errors),
-    }
+    spec.content().check(errors);
 }

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use crate::testing::*;
 use rscaler_command::{Command, RejectionKind, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
-use rscaler_decide::replay::{Stay, replay_stays};
+use rscaler_decide::replay::{Stay, replay};
 use rscaler_decide::watch::Sample;
 use rscaler_model::*;
 use rscaler_series::{Agg, BlockId, BlockSource, Limits, Query, Quotas, Selector};
@@ -262,7 +262,7 @@ fn a_replay_has_each_node_only_for_its_time() {
         (trigger.hold, trigger.per, trigger.conditions_mut().no_data) =
             (secs(30), Per::Node, NoData::FireAfter(secs(40)))
     });
-    let firings = replay_stays(spec.get().unwrap(), all, &stays, at(0), at(500));
+    let firings = replay(spec.get().unwrap(), all, &stays, at(0), at(500));
     let firings: Vec<_> =
         firings.into_iter().map(|firing| (firing.node, firing.at, firing.recovered_at)).collect();
     assert_eq!(firings, [(Some(name("b")), at(280), Some(at(301)))]);

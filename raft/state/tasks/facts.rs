@@ -1,6 +1,6 @@
 //! Stores the typed failures and checkpoints of tasks. Base decisions on these, and never on the wording of a task's `reason` or `stage`.
 //!
-//! They have a table of their own, because [`Task`] is a released Rust type that can't gain fields. If a report came without a typed fact,
+//! They are stored in a table of their own, beside that of each [`Task`]. If a report came without a typed fact,
 //! as all do below [`level::FACTS`], the queries here fall back to [`task_text`].
 
 use std::borrow::Cow;

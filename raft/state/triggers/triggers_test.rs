@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use crate::testing::*;
 use rscaler_command::{Command, EndingResult, Proposal};
-use rscaler_decide::replay::replay;
+use rscaler_decide::replay::{Stay, replay};
 use rscaler_decide::watch::Sample;
 use rscaler_model::*;
 
@@ -424,8 +424,7 @@ fn a_replay_of_stored_samples_finds_what_fired() {
     let found = replay(
         busy,
         stored,
-        &[],
-        &std::collections::BTreeSet::new(),
+        &[Stay::since(name("web01"), Timestamp(BEGIN * 1000))],
         Timestamp(BEGIN * 1000),
         Timestamp((BEGIN + 100) * 1000),
     );

@@ -12,7 +12,7 @@ const CORDON: &str = "rscaler.cordon";
 const DRAIN: &str = "rscaler.drain";
 
 /// The value for a stored field that can only name a maintenance window.
-pub fn window_name(hold: &TriggerHold) -> Name {
+pub(crate) fn window_name(hold: &TriggerHold) -> Name {
     let placeholder = match hold {
         TriggerHold::Window(name) => return name.clone(),
         TriggerHold::Cordon => CORDON,

@@ -250,11 +250,6 @@ impl Running {
         self.cancel = CancellationToken::new();
     }
 
-    /// Cancelling this token cancels the command. For callers that don't own the `Running`.
-    pub fn canceller(&self) -> CancellationToken {
-        self.cancel.clone()
-    }
-
     /// Waits for the end of the command and drops the remaining output. Not cancel safe: if the future is dropped, the
     /// command is cancelled.
     ///

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use rand::Rng;
 use rand::rngs::StdRng;
 use rscaler_model::PeerId;
-use rscaler_replication::engine::network::client::{Connected, Lane, Wire};
+use rscaler_replication::engine::network::client::{Connected, DialError, Lane, Wire};
 use rscaler_replication::engine::network::frame;
 use rscaler_replication::engine::network::frame::{Bounds, FRAME_BYTES_MAX, Frame, Kind};
 use rscaler_replication::engine::network::server::{Limits, Service, serve};
@@ -352,17 +352,17 @@ impl Wire for SimWire {
         target: PeerId,
         lane: Lane,
         addr: &'a str,
-    ) -> BoxFuture<'a, Result<Connected, String>> {
+    ) -> BoxFuture<'a, Result<Connected, DialError>> {
         async move {
             if addr != self.net.addr_of(target.0) {
-                return Err(format!("nobody listens at {addr}"));
+                return Err(DialError::Failed(format!("nobody listens at {addr}")));
             }
             // The handshake needs a round trip. It is repeated until the network lets it pass.
             loop {
                 tokio::time::sleep(Duration::from_millis(2)).await;
                 match self.net.door(self.local, target.0) {
                     Some(true) => break,
-                    Some(false) => return Err("the connection is refused".to_string()),
+                    Some(false) => return Err(DialError::Refused("the connection is refused".to_string())),
                     None => tokio::time::sleep(Duration::from_millis(200)).await,
                 }
             }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use rscaler_decide::replay;
 use rscaler_decide::replay::Stay;
-use rscaler_decide::rolled::{Kept, replay_kept_stays};
+use rscaler_decide::rolled::{Kept, replay_kept};
 use rscaler_model::{Conditions, Counter, CounterSource, Kind, Name, SeriesKey, Timestamp, TriggerSource};
 use rscaler_series::{Agg, Limits, Query, Selector};
 use rscaler_state::State;
@@ -67,7 +67,7 @@ pub(crate) async fn test(mut request: Request) -> Answer {
         rolled_up_before.max(coarse_before.filter(|before| *before > from)).map(Into::into);
     let replayed = blocking::spawn(move || {
         let _place = place;
-        replay_kept_stays(&trigger, &stored, &past.stays, past.rolled_up, past.begin, to)
+        replay_kept(&trigger, &stored, &past.stays, past.rolled_up, past.begin, to)
     });
     let mut firings = replayed.await.map_err(|error| Problem::internal(&error))?;
     firings.retain(|firing| firing.recovered_at.is_none_or(|at| at >= from));

@@ -15,8 +15,7 @@ const BYTES_MAX: usize = 16 << 10;
 
 /// Selects metrics by regular expressions, each of which must match a whole name.
 ///
-/// It also holds the settings that were added to its counter later, because a released struct with only public fields can't get new
-/// fields.
+/// It also holds the settings that were added to its counter later, because their stored bytes are part of it.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct MetricFilter {

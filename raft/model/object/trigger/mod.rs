@@ -165,7 +165,7 @@ impl Trigger {
         clusters.next().is_none().then_some(first)
     }
 
-    fn check_fields(&self, needs_steps_or_receivers: bool, errors: &mut ValidationErrors) {
+    pub(crate) fn check_fields(&self, needs_steps_or_receivers: bool, errors: &mut ValidationErrors) {
         match &self.source {
             TriggerSource::Conditions(conditions) => {
                 self.check_with_conditions(conditions, needs_steps_or_receivers, errors)
@@ -247,12 +247,6 @@ impl ObjectContent for Trigger {
     /// `state/objects/validate/trigger.rs` validates the conditions and steps, together with their counters and actions.
     /// The order of the errors is part of a command's outcome, so it must be the same in all releases.
     fn check(&self, errors: &mut ValidationErrors) {
-        // This released method requires steps or receivers. Today's rules are in `check_trigger`.
-        self.check_fields(true, errors);
+        self.check_fields(false, errors);
     }
-}
-
-/// Adds the errors in a trigger's own fields. A trigger needs neither steps nor receivers.
-pub fn check_trigger(trigger: &Trigger, errors: &mut ValidationErrors) {
-    trigger.check_fields(false, errors);
 }

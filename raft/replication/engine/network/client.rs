@@ -43,9 +43,6 @@ const HANDSHAKE_BYTES_MAX: usize = 4 << 10;
 /// may close a single connection.
 const REFUSALS_MIN: u32 = 3;
 
-/// The error message of [`Wire::connect`] ends with this text if the machine answers, but no process accepts the connection.
-pub const HUNG_UP: &str = "the connection is refused";
-
 /// One of the connections to a peer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Lane {
@@ -93,13 +90,24 @@ pub trait Wire: Send + Sync + 'static {
     /// Connects to `target` at `addr`.
     ///
     /// # Errors
-    /// The reason, as text for people.
+    /// [`DialError`].
     fn connect<'a>(
         &'a self,
         target: PeerId,
         lane: Lane,
         addr: &'a str,
-    ) -> BoxFuture<'a, Result<Connected, String>>;
+    ) -> BoxFuture<'a, Result<Connected, DialError>>;
+}
+
+/// Why no connection to a peer could be opened. Each variant has the reason as text for people.
+#[derive(Debug, thiserror::Error)]
+pub enum DialError {
+    /// The machine answers, but no process accepts the connection.
+    #[error("{0}")]
+    Refused(String),
+    /// Any other failure.
+    #[error("{0}")]
+    Failed(String),
 }
 
 /// An open connection to another peer, with a signal for when it must be closed.
@@ -327,11 +335,11 @@ impl Link {
         self.shared.dialer.runtime.spawn(async move {
             let dialled = tokio::select! {
                 biased;
-                () = dialer.stop.cancelled() => Err("this peer is stopping".to_string()),
+                () = dialer.stop.cancelled() => Err(DialError::Failed("this peer is stopping".to_string())),
                 dialled = tokio::time::timeout(DIAL_TIMEOUT, dialer.wire.connect(target, lane, &addr)) => match dialled {
                     Ok(Ok(connected)) => Ok(Connection::run(&dialer, target, lane, connected)),
-                    Ok(Err(reason)) => Err(reason),
-                    Err(_) => Err(format!("peer {target} at {addr} did not answer within {DIAL_TIMEOUT:?}")),
+                    Ok(Err(error)) => Err(error),
+                    Err(_) => Err(DialError::Failed(format!("peer {target} at {addr} did not answer within {DIAL_TIMEOUT:?}"))),
                 },
             };
             let Some(shared) = link.upgrade() else {
@@ -340,7 +348,7 @@ impl Link {
                 }
                 return;
             };
-            if dialled.as_ref().is_err_and(|reason| reason.ends_with(HUNG_UP)) {
+            if matches!(dialled, Err(DialError::Refused(_))) {
                 shared.refusals.fetch_add(1, Ordering::Relaxed);
             } else {
                 shared.refusals.store(0, Ordering::Relaxed);
@@ -351,7 +359,8 @@ impl Link {
                     debug!(peer = %target, ?lane, %addr, "connected");
                     State::Up(connection)
                 }
-                Err(reason) => {
+                Err(error) => {
+                    let reason = error.to_string();
                     let failures = {
                         let mut failures = shared.failures.lock();
                         *failures = failures.saturating_add(1);
@@ -375,7 +384,7 @@ impl Wire for TlsWire {
         target: PeerId,
         _: Lane,
         addr: &'a str,
-    ) -> BoxFuture<'a, Result<Connected, String>> {
+    ) -> BoxFuture<'a, Result<Connected, DialError>> {
         self.dial(target, addr).boxed()
     }
 }
@@ -393,37 +402,42 @@ impl Destination<'_> {
         format!("peer {target} at {addr}: {what}: {error}")
     }
 
-    /// Describes an I/O error. A connection that is closed at once is also reported as [`HUNG_UP`], because a proxy accepts a connection
-    /// and then closes it if no process listens behind the proxy.
-    fn describe_io(self, what: &str, error: &std::io::Error) -> String {
+    fn error(self, what: &str, error: &dyn fmt::Display) -> DialError {
+        DialError::Failed(self.describe(what, error))
+    }
+
+    /// A connection that is closed at once also counts as refused, because a proxy accepts a connection and then closes it if no process
+    /// listens behind the proxy.
+    fn io_error(self, what: &str, error: &std::io::Error) -> DialError {
         match error.kind() {
             ErrorKind::ConnectionRefused
             | ErrorKind::ConnectionReset
             | ErrorKind::BrokenPipe
-            | ErrorKind::UnexpectedEof => self.describe(what, &HUNG_UP),
-            _ => self.describe(what, error),
+            | ErrorKind::UnexpectedEof => {
+                DialError::Refused(self.describe(what, &"the connection is refused"))
+            }
+            _ => self.error(what, error),
         }
     }
 }
 
 impl TlsWire {
-    async fn dial(&self, target: PeerId, addr: &str) -> Result<Connected, String> {
+    async fn dial(&self, target: PeerId, addr: &str) -> Result<Connected, DialError> {
         let destination = Destination { target, addr };
-        let tcp = TcpStream::connect(addr)
-            .await
-            .map_err(|error| destination.describe_io("no connection", &error))?;
-        tcp.set_nodelay(true).map_err(|error| destination.describe("no connection", &error))?;
+        let tcp =
+            TcpStream::connect(addr).await.map_err(|error| destination.io_error("no connection", &error))?;
+        tcp.set_nodelay(true).map_err(|error| destination.error("no connection", &error))?;
         let mut stream = TlsConnector::from(self.tls.client())
             .connect(self.tls.name_of(target), tcp)
             .await
-            .map_err(|error| destination.describe_io("no secure connection", &error))?;
+            .map_err(|error| destination.io_error("no secure connection", &error))?;
         let certificate = stream
             .get_ref()
             .1
             .peer_certificates()
             .and_then(|chain| chain.first())
             .and_then(|certificate| PeerCertificate::read(certificate).ok())
-            .ok_or_else(|| format!("peer {target} at {addr} shows no certificate"))?;
+            .ok_or_else(|| DialError::Failed(format!("peer {target} at {addr} shows no certificate")))?;
 
         let acknowledged = self.tls.known().acknowledged();
         let noted = acknowledged.noted();
@@ -438,10 +452,15 @@ impl TlsWire {
             Ok(welcome) if welcome.peer == target => {
                 self.removed.send_if_modified(|by| by.remove(&target));
                 if let Some(why) = noted.why_forgotten(target, welcome.last) {
-                    return Err(why);
+                    return Err(DialError::Failed(why));
                 }
             }
-            Ok(welcome) => return Err(format!("peer {} answers at {addr}, not peer {target}", welcome.peer)),
+            Ok(welcome) => {
+                return Err(DialError::Failed(format!(
+                    "peer {} answers at {addr}, not peer {target}",
+                    welcome.peer
+                )));
+            }
             Err(error) => {
                 match error.code() {
                     Some(FailureCode::Removed) => {
@@ -452,7 +471,7 @@ impl TlsWire {
                     }
                     _ => {}
                 }
-                return Err(destination.describe("refused", &error));
+                return Err(destination.error("refused", &error));
             }
         }
         let tls = Arc::clone(&self.tls);

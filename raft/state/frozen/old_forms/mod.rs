@@ -84,7 +84,7 @@ impl State {
     }
 
     pub(crate) fn settings_revision(&self, before: Settings, after: Settings) -> Revision {
-        // Programs for earlier releases know only the old variant, so it is used if it says all.
+        // The hash of the audit trail covers the variant, so the old one stays in use if it holds the whole change.
         if self.uses_tags() && after.with_first_fields_of(&before) != before {
             Revision::PlaneSettings(Arc::new((before, after)))
         } else {

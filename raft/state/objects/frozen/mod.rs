@@ -23,7 +23,7 @@ const BEFORE_PARSED_SCRIPTS: Rules = Rules {
     },
     goes_with_host: |_, _| false,
     check_content: |state, spec, errors| {
-        spec.content().check(errors);
+        rscaler_model::frozen::check_content(spec, errors);
         agree_with_older_peers(state, spec, errors);
     },
     ..TODAY

@@ -10,15 +10,9 @@ use crate::releases::versioned::passes_over_failure;
 use crate::runs::versioned;
 use crate::task_facts::{failed_hosts, missed_hosts};
 use crate::{Absence, State};
-use rscaler_model::frozen::task_text;
 use rscaler_model::{LeftOut, LeftOutFor, MachineStage, Name, Run, RunId, StepPart, Task, TaskId, TaskState};
 
 impl State {
-    /// Encodes the hosts that a task has missed as the task's stage text. Returns `None` if their names are too long for it.
-    pub fn stage_for_missed<'a>(nodes: impl Iterator<Item = &'a Name>) -> Option<String> {
-        task_text::stage_of_missed(&Vec::from_iter(nodes.cloned()))
-    }
-
     /// Whether a task has succeeded without reaching this host. The first task of its step is checked too, because that task may have
     /// done the work for all of them.
     pub fn has_missed(&self, task: &Task, node: &Name) -> bool {

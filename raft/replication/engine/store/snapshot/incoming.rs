@@ -152,13 +152,6 @@ impl Incoming {
         self.with(move |inner| inner.accept_block(key, bytes)).await
     }
 
-    /// How many bytes of the file have been received.
-    pub fn rows_bytes(&self) -> u64 {
-        let inner = self.inner.lock();
-        let had = inner.offsets.iter().zip(&inner.have).filter(|(_, have)| **have);
-        had.map(|((_, section), _)| u64::from(section.len)).sum()
-    }
-
     /// Syncs the received data, and returns the snapshot, ready to be installed.
     ///
     /// # Errors

@@ -321,11 +321,6 @@ impl Wal {
         Some(last)
     }
 
-    /// The size of the log on disk, in bytes.
-    pub fn disk_bytes(&self) -> u64 {
-        self.shared.log.read().raft_log.on_disk_size()
-    }
-
     fn write(
         &self,
         doing: &str,
