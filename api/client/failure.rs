@@ -10,11 +10,23 @@ use rustls::{AlertDescription, CertificateError};
 use super::refusal::without_password;
 
 /// Why a peer was not reached.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct NotReached {
-    pub(super) why: String,
-    /// Whether every further try would fail in the same way.
-    pub(super) is_permanent: bool,
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NotReached {
+    /// A further try may succeed.
+    #[error("{0}")]
+    Temporary(String),
+    /// No trusted authority has signed the peer's certificate.
+    #[error("its certificate is not trusted here, and no trusted authority has signed it")]
+    UnknownAuthority,
+    /// Every further try would fail in the same way, for another reason.
+    #[error("{0}")]
+    Permanent(String),
+}
+
+impl NotReached {
+    pub(super) fn is_permanent(&self) -> bool {
+        !matches!(self, NotReached::Temporary(_))
+    }
 }
 
 /// Replaces the last failure of an endpoint in `failures`. Returns each failed endpoint with its reason, for an error.
@@ -22,22 +34,22 @@ pub(super) fn note_failure(
     failures: &mut Vec<(String, NotReached)>,
     endpoint: &str,
     failure: NotReached,
-) -> Vec<(String, String)> {
+) -> Vec<(String, NotReached)> {
     failures.retain(|(known, _)| known != endpoint);
     failures.push((endpoint.to_string(), failure));
-    failures.iter().map(|(endpoint, failure)| (without_password(endpoint), failure.why.clone())).collect()
+    failures.iter().map(|(endpoint, failure)| (without_password(endpoint), failure.clone())).collect()
 }
 
 /// Explains an error by the most useful of its causes.
 pub(super) fn not_reached(error: &reqwest::Error) -> NotReached {
     if speaks_no_http(error) {
-        return NotReached { why: format!("it speaks no HTTP; {WRONG_PORT}"), is_permanent: true };
+        return NotReached::Permanent(format!("it speaks no HTTP; {WRONG_PORT}"));
     }
-    if let Some(why) = causes(error).find_map(tls_error).and_then(of_tls) {
-        return NotReached { why, is_permanent: true };
+    if let Some(failure) = causes(error).find_map(tls_error).and_then(of_tls) {
+        return failure;
     }
     let why = if error.is_timeout() { "it does not answer in time".to_string() } else { root_cause(error) };
-    NotReached { why, is_permanent: error.is_builder() }
+    if error.is_builder() { NotReached::Permanent(why) } else { NotReached::Temporary(why) }
 }
 
 /// Whether the server answered with something that is not HTTP. Then it did not carry out the request.
@@ -54,29 +66,31 @@ fn tls_error<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a rustls::Erro
 }
 
 /// Explains a TLS error that a wrong certificate or port has caused. Returns `None` for a network failure.
-fn of_tls(error: &rustls::Error) -> Option<String> {
+fn of_tls(error: &rustls::Error) -> Option<NotReached> {
     match error {
         rustls::Error::InvalidCertificate(error) => Some(of_certificate(error)),
         rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType) => {
-            Some("it does not use TLS: write http://".to_string())
+            Some(NotReached::Permanent("it does not use TLS: write http://".to_string()))
         }
-        rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol) => Some(WRONG_PORT.to_string()),
+        rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol) => {
+            Some(NotReached::Permanent(WRONG_PORT.to_string()))
+        }
         _ => None,
     }
 }
 
 /// The advice for an address with the port on which peers listen for each other.
 const WRONG_PORT: &str = "this looks like the port for peers: give that of the API, 7700 by default";
-pub(super) const UNTRUSTED: &str =
-    "its certificate is not trusted here, and no trusted authority has signed it";
 
-fn of_certificate(error: &CertificateError) -> String {
-    match error {
+fn of_certificate(error: &CertificateError) -> NotReached {
+    let why = match error {
         // `BadSignature` also means an untrusted issuer: it occurs if another authority has the same name as the trusted one.
-        CertificateError::UnknownIssuer | CertificateError::BadSignature => UNTRUSTED.to_string(),
+        CertificateError::UnknownIssuer | CertificateError::BadSignature => {
+            return NotReached::UnknownAuthority;
+        }
         // The error for a self-signed certificate that may also sign others.
         CertificateError::Other(other) if other.to_string().contains("CaUsedAsEndEntity") => {
-            UNTRUSTED.to_string()
+            return NotReached::UnknownAuthority;
         }
         CertificateError::Expired => "its certificate has expired".to_string(),
         CertificateError::ExpiredContext { not_after, .. } => {
@@ -89,11 +103,9 @@ fn of_certificate(error: &CertificateError) -> String {
             let names: Vec<&str> = presented.iter().map(|name| bare(name)).collect();
             format!("its certificate is for {}, not for {}", listed(&names), expected.to_str())
         }
-        CertificateError::ApplicationVerificationFailure => {
-            "its certificate is not the one with the given fingerprint".to_string()
-        }
         other => format!("its certificate can't be used: {other}"),
-    }
+    };
+    NotReached::Permanent(why)
 }
 
 fn listed(names: &[&str]) -> String {
@@ -123,9 +135,10 @@ mod tests {
     #[test]
     fn a_certificate_error_is_explained_in_words() {
         let at = |seconds| UnixTime::since_unix_epoch(Duration::from_secs(seconds));
+        for error in [CertificateError::UnknownIssuer, CertificateError::BadSignature] {
+            assert_eq!(of_certificate(&error), NotReached::UnknownAuthority);
+        }
         for (error, words) in [
-            (CertificateError::UnknownIssuer, UNTRUSTED),
-            (CertificateError::BadSignature, UNTRUSTED),
             (
                 CertificateError::ExpiredContext { time: at(1_800_000_000), not_after: at(1_767_139_200) },
                 "its certificate expired on 2025-12-31T00:00:00Z",
@@ -145,7 +158,7 @@ mod tests {
                 "its certificate is for p1.example.org, 10.0.0.2, not for 10.0.0.1",
             ),
         ] {
-            assert_eq!(of_certificate(&error), words);
+            assert_eq!(of_certificate(&error).to_string(), words);
         }
     }
 
@@ -153,13 +166,16 @@ mod tests {
     fn a_tls_error_is_found_inside_a_streams_error() {
         let tls = rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType);
         let io = std::io::Error::other(std::io::Error::new(std::io::ErrorKind::InvalidData, tls));
-        assert_eq!(tls_error(&io).and_then(of_tls).unwrap(), "it does not use TLS: write http://");
+        assert_eq!(
+            tls_error(&io).and_then(of_tls).unwrap().to_string(),
+            "it does not use TLS: write http://"
+        );
     }
 
     #[tokio::test]
     async fn the_port_for_peers_is_distinguished_from_the_api_port() {
         let refused = rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol);
-        assert_eq!(of_tls(&refused).unwrap(), WRONG_PORT);
+        assert_eq!(of_tls(&refused).unwrap().to_string(), WRONG_PORT);
 
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());

@@ -1,4 +1,4 @@
-//! Requests to any endpoint, with JSON values as bodies. [`Client`] has typed calls that replace them.
+//! Requests to any endpoint, with JSON values as bodies. `rscaler api` sends them; other commands use the typed calls of [`Client`].
 
 use reqwest::Method;
 use serde_json::Value;
@@ -53,15 +53,5 @@ impl Client {
     /// Streams the answer at a [`path`].
     pub async fn stream(&self, path: &str) -> Result<ByteStream, Error> {
         self.bytes(Call::get(path).streams()).await
-    }
-
-    /// Reads a list page by page, at most `most` items.
-    pub async fn items(
-        &self,
-        segments: &[&str],
-        query: &[(&str, &str)],
-        most: usize,
-    ) -> Result<Vec<Value>, Error> {
-        self.read_list(Call::get(path(segments, query)), most).await
     }
 }

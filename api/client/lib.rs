@@ -9,15 +9,11 @@
 //! During an upgrade, a peer may still run the previous release. So a field that is added to the type of an answer must be
 //! `#[serde(default)]` for one release.
 
-pub mod events;
 pub mod json;
-pub mod packs;
-pub mod releases;
 
 mod body;
 mod calls;
 mod failure;
-mod fingerprint;
 mod refusal;
 mod stall;
 mod stream;
@@ -38,20 +34,15 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::time::Instant;
 
-pub use calls::scaling::launch_ec2;
-pub use calls::services::{add_service, find_jvms, find_services, list_services, watch_jvm};
-pub use calls::{
-    CheckFilter, EventFilter, RunFilter, RunSearch, TaskFilter, host_history, read_now, search_runs_by_cause,
-};
-pub use calls::{PromqlGraph, incident_summary, node_summary, promql_graph};
-pub use fingerprint::{fingerprint_text, parse_fingerprint};
+pub use calls::{CheckFilter, EventFilter, PromqlGraph, RunFilter, TaskFilter};
+pub use failure::NotReached;
 #[cfg(any(test, feature = "fuzz"))]
 pub use stream::fuzz_events;
 pub use stream::{ByteStream, FollowedOutput, WatchEvent, WatchStream};
 pub use trust::Trust;
 
 use body::{ANSWER_BYTES_MAX, BodyError, read_bytes};
-use failure::{NotReached, not_reached, note_failure, speaks_no_http};
+use failure::{not_reached, note_failure, speaks_no_http};
 use refusal::{Refusal, without_password};
 use rscaler_types::APPLIED;
 use rscaler_types::List;
@@ -80,11 +71,11 @@ pub enum Error {
     Problem(Box<Problem>),
     /// No peer could be reached. Nothing was changed. Holds the URL of each peer, and why it could not be reached.
     #[error("no peer answers; tried {}", tried(.0))]
-    Unreachable(Vec<(String, String)>),
+    Unreachable(Vec<(String, NotReached)>),
     /// No peer can be used, however often it is tried: its certificate is not trusted, or it does not speak HTTP or TLS
     /// as its URL says. Nothing was changed.
     #[error("no peer can be used; tried {}", tried(.0))]
-    Untrusted(Vec<(String, String)>),
+    Untrusted(Vec<(String, NotReached)>),
     /// The connection broke during a read. Nothing was changed.
     #[error("{endpoint} broke off its answer: {why}")]
     Interrupted {
@@ -116,7 +107,7 @@ pub enum Error {
     Config(String),
 }
 
-fn tried(endpoints: &[(String, String)]) -> String {
+fn tried(endpoints: &[(String, NotReached)]) -> String {
     let shown: Vec<String> = endpoints.iter().map(|(endpoint, why)| format!("{endpoint} ({why})")).collect();
     shown.join(", ")
 }
@@ -149,7 +140,7 @@ impl Error {
 
     /// Whether a peer can't be used because no trusted authority has signed its certificate.
     pub fn is_unknown_authority(&self) -> bool {
-        matches!(self, Error::Untrusted(peers) if peers.iter().any(|(_, why)| why == failure::UNTRUSTED))
+        matches!(self, Error::Untrusted(peers) if peers.iter().any(|(_, why)| *why == NotReached::UnknownAuthority))
     }
 
     /// Decides which error is returned after several tries: the one with the highest weight. An error after which
@@ -475,7 +466,7 @@ impl Client {
                             Error::Unreachable(note_failure(
                                 &mut failures,
                                 endpoint,
-                                NotReached { why, is_permanent: false },
+                                NotReached::Temporary(why),
                             ))
                         } else {
                             call.broken(endpoint, why)
@@ -484,7 +475,7 @@ impl Client {
                 },
                 AttemptResult::NotReached(why) => {
                     let tried = note_failure(&mut failures, endpoint, why);
-                    if failures.iter().filter(|(_, not)| not.is_permanent).count() == self.endpoints.len() {
+                    if failures.iter().filter(|(_, not)| not.is_permanent()).count() == self.endpoints.len() {
                         return Err(Error::Untrusted(tried));
                     }
                     Error::Unreachable(tried)

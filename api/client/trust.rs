@@ -15,8 +15,6 @@ pub enum Trust {
     /// Trusts these certificates and those that they signed. Unlike with `Authority`, even a listed certificate must be valid for the host
     /// that the client connects to.
     Named(Vec<u8>),
-    /// Only the certificate with this SHA-256 fingerprint, whatever its names and dates are.
-    Fingerprint([u8; 32]),
     /// Trusts every certificate. Anybody on the network path to the peer can then read and change all traffic.
     Insecure,
 }
@@ -31,7 +29,6 @@ impl Trust {
             Trust::System => rscaler_trust::named(None),
             Trust::Authority(pem) => rscaler_trust::authority(pem),
             Trust::Named(pem) => rscaler_trust::named(Some(pem)),
-            Trust::Fingerprint(wanted) => rscaler_trust::pinned(*wanted),
             Trust::Insecure => rscaler_trust::anybody(),
         };
         config.map_err(|error| Error::Config(error.to_string()))

@@ -6,9 +6,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use rscaler_types::{
-    Action, Cluster, Counter, ExecuteTrigger, File, HostKeys, JoinToken, LabelledSamples, Login,
-    MaintenanceWindow, NewLeader, Node, RunRequest, Secret, Settings, Span, SshProfile, TestTrigger, Time,
-    Token, Trigger, User,
+    Action, Cluster, Counter, ExecuteTrigger, File, HostKeys, JoinToken, Login, MaintenanceWindow, NewLeader,
+    Node, Pushed, RunRequest, Secret, Settings, Span, SshProfile, TestTrigger, Time, Token, Trigger, User,
 };
 
 /// All fuzz targets of this package.
@@ -46,7 +45,7 @@ fn scalars(body: &[u8]) {
 
 /// A fuzzer's input starts with an index into this list. Only append to it, so that stored inputs keep their meaning.
 const SHAPES: &[fn(&[u8])] = &[
-    stable::<LabelledSamples>,
+    stable::<Pushed>,
     stable::<RunRequest>,
     stable::<Settings>,
     stable::<Login>,

@@ -46,7 +46,7 @@ pub use monitoring::found_service::{FoundService, FoundServices};
 pub use monitoring::hold::{FiringHold, Hold, HoldType};
 pub use monitoring::host_change::HostChange;
 pub use monitoring::incident::{Incident, IncidentEntry, IncidentState};
-pub use monitoring::jvm_check::{HostTest, JvmTest, JvmTestQuestion, PortFault};
+pub use monitoring::jvm_check::{JvmTest, JvmTestQuestion, PortFault};
 pub use monitoring::mbean::{
     JvmAnswer, JvmQuestion, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans,
 };
@@ -54,8 +54,7 @@ pub use monitoring::node_state::NodeState;
 pub use monitoring::pack::{PackEdits, PackObject, PackStanding};
 pub use monitoring::promql::{PromqlAnswer, PromqlPoint, PromqlResult, PromqlSeries, PromqlValue};
 pub use monitoring::sample::{
-    Agg, LabelledSample, LabelledSamples, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer,
-    SamplesPushed, SeriesInfo, SeriesPoints,
+    Agg, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints,
 };
 pub use monitoring::service_status::{AddedService, ServiceGrant, ServiceState, ServiceStatus};
 pub use monitoring::stored_samples::{DeleteSamples, FormerNode, SampleUsage, SamplesDeleted};

@@ -4,17 +4,17 @@ mod nodes;
 mod objects;
 mod plane;
 mod projects;
+mod releases;
 mod runs;
 mod samples;
-pub(crate) mod scaling;
-pub(crate) mod services;
+mod scaling;
+mod services;
 mod triggers;
 
-pub use nodes::{CheckFilter, host_history, node_summary, read_now};
+pub use nodes::CheckFilter;
 pub use plane::EventFilter;
-pub use runs::{RunFilter, RunSearch, TaskFilter, search_runs_by_cause};
-pub use samples::{PromqlGraph, promql_graph};
-pub use triggers::incident_summary;
+pub use runs::{RunFilter, TaskFilter};
+pub use samples::PromqlGraph;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 

@@ -9,8 +9,8 @@ use super::objects::object_path;
 use super::segment;
 use crate::{Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    AcceptMissing, Check, ConnectionTest, Cordon, FollowState, HostChange, HostKeys, HostTest, JvmTest, Kind,
-    Mbean, Name, NodeState, NodeSummary, Suggestion,
+    AcceptMissing, Check, ConnectionTest, Cordon, FollowState, HostChange, HostKeys, Kind, Mbean, Name,
+    NodeState, NodeSummary, Suggestion,
 };
 
 /// The filters of a search for readings.
@@ -64,19 +64,9 @@ impl Client {
         self.read_list(call, ITEMS_MAX).await
     }
 
-    /// Asks a peer to connect to a host, and returns the result of each step of the connection.
+    /// Asks a peer to connect to a host, and returns the result of each step of the connection, and of each JVM.
     pub async fn test_connection(&self, node: &str) -> Result<ConnectionTest, Error> {
         self.fetch(Call::post(node_path(node, "test-connection"))).await
-    }
-
-    /// The same as [`Client::test_connection`], with the result for each JVM of the host.
-    pub async fn test_host(&self, node: &str) -> Result<HostTest, Error> {
-        self.fetch(Call::post(node_path(node, "test-connection"))).await
-    }
-
-    /// Reads a JVM of a host once, with a profile that need not be saved.
-    pub async fn test_jvm(&self, node: &str, profile: &serde_json::Value) -> Result<JvmTest, Error> {
-        self.fetch(Call::post(node_path(node, "test-jvm")).json(profile)?).await
     }
 
     /// Opens a connection to an SSH server that leads to a host. `user` is the name with which the SSH client will log in.
@@ -123,27 +113,27 @@ impl Client {
         let call = Call::get(node_path(node, &format!("jvms/{}/mbeans", segment(jvm))));
         self.read_list(call.filter(&json!({"pattern": pattern, "values": values}))?, most).await
     }
+
+    /// Returns a table with a summary of each host. `filter` has the query parameters of the route.
+    pub async fn node_summary(&self, filter: &serde_json::Value) -> Result<NodeSummary, Error> {
+        self.fetch(Call::get("/api/v1/node-summary").filter(filter)?).await
+    }
+
+    /// The newest entries of a host's history.
+    pub async fn host_history(&self, node: &Name, most: usize) -> Result<Vec<HostChange>, Error> {
+        self.read_list(Call::get(node_path(node.as_str(), "history")), most).await
+    }
+
+    /// Asks for one counter of a host, or all of them, to be read now. It does not wait for the results.
+    pub async fn read_now(&self, node: &Name, counter: Option<&Name>) -> Result<(), Error> {
+        let mut call = Call::post(node_path(node.as_str(), "read-now"));
+        if let Some(counter) = counter {
+            call = call.query("counter", counter.as_str());
+        }
+        self.send_ignoring_body(call).await
+    }
 }
 
 fn node_path(node: &str, rest: &str) -> String {
     format!("{}/{rest}", object_path(Kind::Node, node))
-}
-
-/// Returns a table with a summary of each host. `filter` has the query parameters of the route.
-pub async fn node_summary(client: &Client, filter: &serde_json::Value) -> Result<NodeSummary, Error> {
-    client.fetch(Call::get("/api/v1/node-summary").filter(filter)?).await
-}
-
-/// The newest entries of a host's history.
-pub async fn host_history(client: &Client, node: &Name, most: usize) -> Result<Vec<HostChange>, Error> {
-    client.read_list(Call::get(node_path(node.as_str(), "history")), most).await
-}
-
-/// Asks for one counter of a host, or all of them, to be read now. It does not wait for the results.
-pub async fn read_now(client: &Client, node: &Name, counter: Option<&Name>) -> Result<(), Error> {
-    let mut call = Call::post(node_path(node.as_str(), "read-now"));
-    if let Some(counter) = counter {
-        call = call.query("counter", counter.as_str());
-    }
-    client.send_ignoring_body(call).await
 }

@@ -11,7 +11,9 @@ use serde_json::{Value, json};
 
 use super::segment;
 use crate::{Call, Client, Error, ITEMS_MAX};
-use rscaler_types::{ApplyAnswer, ApplyOptions, FabricTasks, FileVersion, Kind, List, Name, Reference};
+use rscaler_types::{
+    ApplyAnswer, ApplyOptions, FabricTasks, FileVersion, Kind, List, Name, PackObject, Reference,
+};
 
 impl Client {
     /// Objects of a kind in the order of their names, at most `most`. If there is a `selector`, only objects with
@@ -157,23 +159,8 @@ impl Client {
         self.fetch(Call::get(format!("{}/versions", object_path(Kind::File, name)))).await
     }
 
-    /// The content of a file: the newest, or that of a `version`.
-    pub async fn file_content(&self, name: &str, version: Option<u64>) -> Result<Vec<u8>, Error> {
-        let call = Call::get(format!("{}/content", object_path(Kind::File, name)));
-        Ok(self.read(call.filter(&json!({"version": version}))?).await?.body)
-    }
-
-    /// Replaces the content of a file, or creates the file.
-    pub async fn put_file_content(&self, name: &str, content: impl Into<Bytes>) -> Result<(), Error> {
-        self.put_file_content_with_warnings(name, content.into()).await.map(drop)
-    }
-
-    /// Like [`Client::put_file_content`], and returns the peer's warnings.
-    pub async fn put_file_content_with_warnings(
-        &self,
-        name: &str,
-        content: Bytes,
-    ) -> Result<Vec<String>, Error> {
+    /// Replaces the content of a file, or creates the file. Returns the peer's warnings.
+    pub async fn put_file_content(&self, name: &str, content: Bytes) -> Result<Vec<String>, Error> {
         let call = Call::new(Method::PUT, format!("{}/content", object_path(Kind::File, name)));
         Ok(self.read(call.body("application/octet-stream", content)).await?.warnings)
     }
@@ -182,9 +169,18 @@ impl Client {
     pub async fn fabric_tasks(&self, file: &str) -> Result<FabricTasks, Error> {
         self.fetch(Call::get(format!("{}/tasks", object_path(Kind::File, file)))).await
     }
+
+    /// The objects that were made from packs. `edits` is `keep` or `replace`, and decides the conflicts in their updates.
+    pub async fn pack_objects(&self, edits: Option<&str>) -> Result<Vec<PackObject>, Error> {
+        let mut call = Call::get("/api/v1/pack-objects");
+        if let Some(edits) = edits {
+            call = call.query("edits", edits);
+        }
+        self.read_list(call, ITEMS_MAX).await
+    }
 }
 
-pub(super) fn kind_path(kind: Kind) -> String {
+fn kind_path(kind: Kind) -> String {
     format!("/api/v1/{}", kind.plural())
 }
 

@@ -35,6 +35,16 @@ pub struct EventFilter {
     pub audit: Option<bool>,
     /// For exports: only events that come after this number in the audit trail.
     pub after: Option<u64>,
+    /// Only these types of facts, with commas between them.
+    pub fact: Option<String>,
+    /// Only facts that name this host.
+    pub host: Option<Name>,
+    /// Only facts of this cluster and its hosts.
+    pub cluster: Option<Name>,
+    /// Only facts that name this run.
+    pub run: Option<u64>,
+    /// Only facts of this incident.
+    pub incident: Option<u64>,
 }
 
 impl Client {
@@ -75,18 +85,9 @@ impl Client {
         Ok((answer.json()?, answer.warnings))
     }
 
-    /// Changes the settings that a JSON merge patch (RFC 7396) names.
-    pub async fn change_settings(&self, patch: &Value) -> Result<Settings, Error> {
-        Ok(self.change_settings_with_warnings(patch, false).await?.0)
-    }
-
-    /// Like [`Client::change_settings`], and also returns warnings as [`Client::settings_with_warnings`] does. With `now`, a shorter
+    /// Changes the settings that a JSON merge patch (RFC 7396) names, and returns them with the peer's warnings. With `now`, a shorter
     /// retention takes effect at once instead of after an hour.
-    pub async fn change_settings_with_warnings(
-        &self,
-        patch: &Value,
-        now: bool,
-    ) -> Result<(Settings, Vec<String>), Error> {
+    pub async fn change_settings(&self, patch: &Value, now: bool) -> Result<(Settings, Vec<String>), Error> {
         let call = Call::merge("/api/v1/settings", patch);
         let answer = self.read(if now { call.query("now", true) } else { call }).await?;
         Ok((answer.json()?, answer.warnings))

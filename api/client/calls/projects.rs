@@ -39,13 +39,8 @@ impl Client {
         self.fetch(Call::get(path(name, "tasks")).filter(&json!({"path": script}))?).await
     }
 
-    /// Adds a version to a project, or says which of its pieces have to be sent first.
-    pub async fn push_project(&self, name: &str, push: &ProjectPush) -> Result<ProjectPushed, Error> {
-        Ok(self.push_project_with_warnings(name, push).await?.0)
-    }
-
-    /// Like [`Client::push_project`], and also returns the peer's warnings.
-    pub async fn push_project_with_warnings(
+    /// Adds a version to a project, or says which of its pieces have to be sent first. Also returns the peer's warnings.
+    pub async fn push_project(
         &self,
         name: &str,
         push: &ProjectPush,

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::objects::object_path;
 use super::segment;
-use crate::{ByteStream, Call, Client, Error, ITEMS_MAX};
+use crate::{Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
     Decision, Input, JobPlan, JobRequest, JobState, Kind, Name, Output, RetryRequest, Run, RunOutput,
     RunRequest, RunStarted, ScheduleState, Selected, Selector, Stream, Task, TaskFile, TerminalSession, Time,
@@ -27,11 +27,10 @@ pub struct RunFilter {
     pub schedule: Option<Name>,
     /// Only runs that send a message about this trigger, schedule or cluster.
     pub messages_of: Option<Name>,
-}
-
-/// Further conditions for the runs that pass a [`RunFilter`].
-#[derive(Clone, PartialEq, Debug, Default, Serialize)]
-pub struct RunSearch {
+    /// Only runs of this job.
+    pub job: Option<Name>,
+    /// Only runs with one of these causes, with commas between them.
+    pub cause: Option<String>,
     /// Only runs with a step of this action.
     pub action: Option<Name>,
     /// Only runs that the user or the token of this name started.
@@ -66,17 +65,6 @@ impl TaskFilter {
     }
 }
 
-/// Like [`Client::search_runs_of_job`], but returns only runs whose cause is in the comma-separated list `causes`.
-pub async fn search_runs_by_cause(
-    client: &Client,
-    (filter, search, job): (&RunFilter, &RunSearch, Option<&Name>),
-    causes: Option<&str>,
-    most: usize,
-) -> Result<Vec<Run>, Error> {
-    let call = Call::get("/api/v1/runs").filter(filter)?.filter(search)?;
-    client.read_list(call.filter(&json!({"job": job, "cause": causes}))?, most).await
-}
-
 impl Client {
     /// Runs a command or an action on every host of a cluster.
     pub async fn run_on_cluster(&self, cluster: &str, request: &RunRequest) -> Result<RunStarted, Error> {
@@ -90,17 +78,7 @@ impl Client {
 
     /// Returns at most `most` runs, newest first.
     pub async fn runs(&self, filter: &RunFilter, most: usize) -> Result<Vec<Run>, Error> {
-        self.search_runs(filter, &RunSearch::default(), most).await
-    }
-
-    /// Like [`Client::runs`], but returns only the runs that match a search.
-    pub async fn search_runs(
-        &self,
-        filter: &RunFilter,
-        search: &RunSearch,
-        most: usize,
-    ) -> Result<Vec<Run>, Error> {
-        self.read_list(Call::get("/api/v1/runs").filter(filter)?.filter(search)?, most).await
+        self.read_list(Call::get("/api/v1/runs").filter(filter)?, most).await
     }
 
     /// Returns a run with the details of its steps.
@@ -113,13 +91,8 @@ impl Client {
         self.send_ignoring_body(Call::post(format!("/api/v1/runs/{id}/cancel"))).await
     }
 
-    /// Starts a new run with the same steps. The error has status 409 if the old run has not ended.
-    pub async fn retry_run(&self, id: u64, request: &RetryRequest) -> Result<RunStarted, Error> {
-        Ok(self.retry_run_with_warnings(id, request).await?.0)
-    }
-
-    /// Like [`Client::retry_run`], and also returns the peer's warnings.
-    pub async fn retry_run_with_warnings(
+    /// Starts a new run with the same steps, and returns it with the peer's warnings. The error has status 409 if the old run has not ended.
+    pub async fn retry_run(
         &self,
         id: u64,
         request: &RetryRequest,
@@ -196,15 +169,6 @@ impl Client {
         self.read_list(Call::get("/api/v1/job-states"), ITEMS_MAX).await
     }
 
-    /// Like [`Client::search_runs`], with all fields, and only those of `job` if that is given.
-    pub async fn search_runs_of_job(
-        &self,
-        (filter, search, job): (&RunFilter, &RunSearch, Option<&Name>),
-        most: usize,
-    ) -> Result<Vec<Run>, Error> {
-        search_runs_by_cause(self, (filter, search, job), None, most).await
-    }
-
     /// Runs the steps of a schedule now.
     pub async fn run_schedule(&self, name: &str) -> Result<RunStarted, Error> {
         self.fetch(Call::post(format!("{}/run", object_path(Kind::Schedule, name)))).await
@@ -267,11 +231,6 @@ impl Client {
     /// The output of a task as text, of one stream or of all. The text says where output is missing.
     pub async fn output_text(&self, task: u64, stream: Option<Stream>) -> Result<Vec<u8>, Error> {
         Ok(self.read(output_call(task).filter(&json!({"stream": stream}))?).await?.body)
-    }
-
-    /// Streams the output of a task as text while it is written, until the task has ended.
-    pub async fn follow_text(&self, task: u64, stream: Option<Stream>) -> Result<ByteStream, Error> {
-        self.bytes(output_call(task).filter(&json!({"stream": stream, "follow": true}))?.streams()).await
     }
 
     /// The output of a task from sequence number `from` on, in chunks.

@@ -91,6 +91,18 @@ impl Client {
     pub async fn push_samples(&self, samples: &Pushed) -> Result<SamplesPushed, Error> {
         self.fetch(Call::post("/api/v1/samples").json(samples)?).await
     }
+
+    /// Like [`Client::promql_range`], with the extremes between the steps.
+    pub async fn promql_graph(
+        &self,
+        query: &str,
+        range_ms: RangeInclusive<i64>,
+        step_ms: i64,
+    ) -> Result<PromqlGraph, Error> {
+        let [start, end, step] = [*range_ms.start(), *range_ms.end(), step_ms].map(seconds);
+        let asked = json!({"query": query, "start": start, "end": end, "step": step});
+        self.fetch(Call::get("/prometheus/api/v1/query_graph").filter(&asked)?).await
+    }
 }
 
 /// The answer to a range query, with what happened between its steps. Times are in seconds.
@@ -103,18 +115,6 @@ pub struct PromqlGraph {
     pub extremes: Vec<Vec<(f64, String, String)>>,
     /// This is set if the extremes may be inexact. A peak that was shorter than this time may have been higher or lower than reported.
     pub resolution: Option<f64>,
-}
-
-/// Like [`Client::promql_range`], with the extremes between the steps.
-pub async fn promql_graph(
-    client: &Client,
-    query: &str,
-    range_ms: RangeInclusive<i64>,
-    step_ms: i64,
-) -> Result<PromqlGraph, Error> {
-    let [start, end, step] = [*range_ms.start(), *range_ms.end(), step_ms].map(seconds);
-    let asked = json!({"query": query, "start": start, "end": end, "step": step});
-    client.fetch(Call::get("/prometheus/api/v1/query_graph").filter(&asked)?).await
 }
 
 fn seconds(ms: i64) -> String {

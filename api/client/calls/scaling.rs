@@ -5,18 +5,9 @@ use serde_json::json;
 use super::objects::object_path;
 use crate::{Call, Client, Error};
 use rscaler_types::{
-    CheckMachines, ClusterScaling, Desired, Ec2Check, Ec2Instance, Ec2Policy, Ec2Running, Kind, Reclaim,
-    Reclaimed, RenewalRequest, RunStarted, ScalingTest, TestScaling,
+    CheckMachines, ClusterScaling, Desired, Ec2Check, Ec2Instance, Ec2Launch, Ec2Policy, Ec2Running, Kind,
+    Reclaim, Reclaimed, RenewalRequest, RunStarted, ScalingTest, TestScaling,
 };
-
-/// Starts a run that launches one instance of an EC2 profile.
-pub async fn launch_ec2(
-    client: &Client,
-    profile: &str,
-    launch: &rscaler_types::Ec2Launch,
-) -> Result<RunStarted, Error> {
-    client.fetch(Call::post(format!("{}/launch", object_path(Kind::Ec2Profile, profile))).json(launch)?).await
-}
 
 impl Client {
     /// How many hosts a cluster has and should have, and why.
@@ -24,13 +15,8 @@ impl Client {
         self.fetch(Call::get(format!("{}/scaling", object_path(Kind::Cluster, cluster)))).await
     }
 
-    /// Changes how many hosts a cluster should have.
-    pub async fn scale(&self, cluster: &str, desired: u32) -> Result<ClusterScaling, Error> {
-        self.resize(cluster, &Desired { desired, hold: None }).await
-    }
-
-    /// Like [`Client::scale`], but the request can also keep the number fixed for a time.
-    pub async fn resize(&self, cluster: &str, request: &Desired) -> Result<ClusterScaling, Error> {
+    /// Changes how many hosts a cluster should have. The request can also keep the number fixed for a time.
+    pub async fn scale(&self, cluster: &str, request: &Desired) -> Result<ClusterScaling, Error> {
         self.fetch(Call::post(format!("{}/scale", object_path(Kind::Cluster, cluster))).json(request)?).await
     }
 
@@ -81,5 +67,11 @@ impl Client {
         let call = Call::get(format!("{}/instances", object_path(Kind::Ec2Profile, profile)));
         let listed: Ec2Running = self.fetch(call.filter(&json!({"tag": tag}))?).await?;
         Ok(listed.instances)
+    }
+
+    /// Starts a run that launches one instance of an EC2 profile.
+    pub async fn launch_ec2(&self, profile: &str, launch: &Ec2Launch) -> Result<RunStarted, Error> {
+        self.fetch(Call::post(format!("{}/launch", object_path(Kind::Ec2Profile, profile))).json(launch)?)
+            .await
     }
 }

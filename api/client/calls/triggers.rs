@@ -76,9 +76,9 @@ impl Client {
     pub async fn test_trigger(&self, name: &str, request: &TestTrigger) -> Result<TriggerTest, Error> {
         self.fetch(Call::post(format!("{}/test", object_path(Kind::Trigger, name))).json(request)?).await
     }
-}
 
-/// How many incidents each trigger had. `filter` is as for [`Client::incidents`].
-pub async fn incident_summary(client: &Client, filter: &serde_json::Value) -> Result<IncidentSummary, Error> {
-    client.fetch(Call::get("/api/v1/incident-summary").filter(filter)?).await
+    /// How many incidents each trigger had. `filter` is as for [`Client::incidents`].
+    pub async fn incident_summary(&self, filter: &serde_json::Value) -> Result<IncidentSummary, Error> {
+        self.fetch(Call::get("/api/v1/incident-summary").filter(filter)?).await
+    }
 }

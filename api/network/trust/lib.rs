@@ -36,27 +36,12 @@ pub fn authority(pem: &[u8]) -> Result<ClientConfig, Error> {
     config(listed(pem, Names::Any)?)
 }
 
-/// Trusts only the certificate with this [`fingerprint`], whatever its names and dates are.
-///
-/// # Errors
-/// The TLS library has no safe version of the protocol.
-pub fn pinned(fingerprint: [u8; 32]) -> Result<ClientConfig, Error> {
-    config(Policy::Fingerprint(fingerprint))
-}
-
 /// Trusts every certificate.
 ///
 /// # Errors
 /// The TLS library has no safe version of the protocol.
 pub fn anybody() -> Result<ClientConfig, Error> {
     config(Policy::AcceptAll)
-}
-
-/// The SHA-256 of a certificate.
-pub fn fingerprint(certificate: &CertificateDer<'_>) -> [u8; 32] {
-    let mut fingerprint = [0; 32];
-    fingerprint.copy_from_slice(ring::digest::digest(&ring::digest::SHA256, certificate).as_ref());
-    fingerprint
 }
 
 fn provider() -> Arc<CryptoProvider> {
@@ -111,7 +96,6 @@ enum Policy {
         listed: Vec<CertificateDer<'static>>,
         names: Names,
     },
-    Fingerprint([u8; 32]),
     AcceptAll,
 }
 
@@ -162,10 +146,7 @@ impl ServerCertVerifier for Verifier {
                     verified => verified,
                 }
             }
-            Policy::Fingerprint(wanted) if fingerprint(end_entity) != *wanted => {
-                Err(CertificateError::ApplicationVerificationFailure.into())
-            }
-            Policy::Fingerprint(_) | Policy::AcceptAll => Ok(ServerCertVerified::assertion()),
+            Policy::AcceptAll => Ok(ServerCertVerified::assertion()),
         }
     }
 

@@ -83,16 +83,6 @@ impl std::fmt::Debug for Certificate {
 }
 
 impl Certificate {
-    /// The fingerprint of the first certificate of the chain.
-    ///
-    /// # Errors
-    /// [`Error::Pem`] if the text has no certificate.
-    pub fn fingerprint(&self) -> Result<[u8; 32], Error> {
-        let first = CertificateDer::from_pem_slice(self.certificate_pem.as_bytes())
-            .map_err(|error| Error::Pem { what: "certificate", why: error.to_string() })?;
-        Ok(rscaler_trust::fingerprint(&first))
-    }
-
     /// Creates a self-signed certificate for these host names and IP addresses. Clients trust it if they have a copy.
     ///
     /// # Errors

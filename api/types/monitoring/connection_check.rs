@@ -2,6 +2,8 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::JvmTest;
+
 /// The result of a connection test.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ConnectionTest {
@@ -15,6 +17,13 @@ pub struct ConnectionTest {
     /// The peers that were asked to log in anew and did not confirm it. They may still use an older login.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_reconnected: Vec<String>,
+    /// The JVMs of the host. They are read only if no step has failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub jvms: Vec<JvmTest>,
+    /// The fingerprint of the accepted host key: `SHA256:...`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub fingerprint: Option<String>,
 }
 
 /// One step of a connection test.
@@ -31,7 +40,7 @@ pub struct ConnectionStep {
     pub host_key: Option<OfferedHostKey>,
 }
 
-/// A step as one peer reports it to another. Programs build [`ConnectionStep`] field by field, so it can't get another field.
+/// A step as one peer reports it to another. The API shows its fingerprint as that of the whole [`ConnectionTest`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ReportedStep {
     /// What the API shows of the step.

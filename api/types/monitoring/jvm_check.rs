@@ -1,11 +1,6 @@
-use std::borrow::Cow;
-
 use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
-use utoipa::openapi::{ArrayBuilder, ObjectBuilder, Ref, RefOr, Schema, Type};
-use utoipa::{PartialSchema, ToSchema};
-
-use crate::ConnectionTest;
+use utoipa::ToSchema;
 
 /// The result of reading a JVM once.
 #[serde_with::skip_serializing_none]
@@ -60,61 +55,6 @@ impl JvmTest {
             tomcat: false,
             port_fault: None,
         }
-    }
-}
-
-/// The whole result of a connection test. Programs build [`ConnectionTest`] field by field, so it can't get another field.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct HostTest {
-    /// The steps over SSH. Its `ok` also covers the JVMs.
-    #[serde(flatten)]
-    pub connection: ConnectionTest,
-    /// The JVMs of the host.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub jvms: Vec<JvmTest>,
-    /// The fingerprint of the host key, if that was accepted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fingerprint: Option<String>,
-}
-
-impl HostTest {
-    /// Combines the results for the connection and the JVMs. The test fails if one of the JVMs has failed.
-    pub fn new(mut connection: ConnectionTest, jvms: Vec<JvmTest>) -> HostTest {
-        connection.ok &= jvms.iter().all(|jvm| jvm.ok);
-        HostTest { connection, jvms, fingerprint: None }
-    }
-}
-
-// Written by hand, because a derived schema would show the flat object as `allOf`.
-impl PartialSchema for HostTest {
-    fn schema() -> RefOr<Schema> {
-        let mut schema = ConnectionTest::schema();
-        if let RefOr::T(Schema::Object(object)) = &mut schema {
-            let jvms = ArrayBuilder::new()
-                .items(Ref::from_schema_name(JvmTest::name()))
-                .description(Some("The JVMs of the host. They are read only if no step has failed."));
-            object.properties.insert("jvms".to_string(), RefOr::T(Schema::Array(jvms.build())));
-            let fingerprint = ObjectBuilder::new()
-                .schema_type(Type::String)
-                .description(Some("The fingerprint of the accepted host key: `SHA256:...`."));
-            object
-                .properties
-                .insert("fingerprint".to_string(), RefOr::T(Schema::Object(fingerprint.build())));
-        }
-        schema
-    }
-}
-
-impl ToSchema for HostTest {
-    fn name() -> Cow<'static, str> {
-        ConnectionTest::name()
-    }
-
-    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-        ConnectionTest::schemas(schemas);
-        JvmTest::schemas(schemas);
-        schemas.push((JvmTest::name().into_owned(), JvmTest::schema()));
     }
 }
 

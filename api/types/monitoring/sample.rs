@@ -110,9 +110,7 @@ pub struct SeriesInfo {
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Sample)]
-#[non_exhaustive]
-pub struct LabelledSample {
+pub struct Sample {
     /// The name of a counter of type `push`.
     pub counter: String,
     /// The host it was measured on. Either this or `cluster` is needed.
@@ -127,35 +125,6 @@ pub struct LabelledSample {
     /// Further labels for PromQL. Elsewhere they are the instance, written like `{shop="eu"}`, which may take 200 bytes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
-    /// When it was measured, in ms since the Unix epoch. Default: now.
-    pub t: Option<i64>,
-    /// The measured value, in the unit of the counter.
-    pub v: f64,
-}
-
-/// A batch of samples for counters of type `push`.
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = Pushed)]
-#[non_exhaustive]
-pub struct LabelledSamples {
-    /// 1 to 2048 samples.
-    pub samples: Vec<LabelledSample>,
-}
-
-/// A sample of a host, without labels. Other programs build this struct, so it can't get another field.
-#[serde_with::skip_serializing_none]
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Sample {
-    /// The name of a counter of type `push`.
-    pub counter: String,
-    /// The host it was measured on.
-    pub node: String,
-    /// The JVM, if the value belongs to one: 1 to 200 bytes.
-    pub jvm: Option<String>,
-    /// Which of the counter's values on this host, if it has several, such as one per disk: 1 to 200 bytes.
-    pub instance: Option<String>,
     /// When it was measured, in ms since the Unix epoch. Default: now.
     pub t: Option<i64>,
     /// The measured value, in the unit of the counter.

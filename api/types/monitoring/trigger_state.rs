@@ -176,13 +176,18 @@ pub struct ExecuteTrigger {
 
 /// A request to find out when a trigger would have fired.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, default)]
+#[serde(deny_unknown_fields)]
 pub struct TestTrigger {
     /// How far back to look, at most 366d. Default: 1d.
     pub since: Option<Span>,
     /// The definition to test, as a trigger document. Default: the stored trigger.
     #[schema(value_type = Option<Object>)]
     pub trigger: Option<serde_json::Value>,
+    /// Documents of counters of type `query`, saved or not: at most 16. Their past is computed from their PromQL, in about
+    /// 10,000 steps, in place of their stored samples.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<Object>)]
+    pub counters: Vec<serde_json::Value>,
 }
 
 /// The times at which a trigger would have fired.

@@ -1,7 +1,7 @@
 //! `ec2`: checks EC2 profiles, launches single machines, and prints the permissions that they need.
 
 use clap::Subcommand;
-use rscaler_client::{Client, TaskFilter, launch_ec2};
+use rscaler_client::{Client, TaskFilter};
 use rscaler_types::{Ec2Finding, Ec2Launch, Kind, Name, Span};
 
 use super::nodes::name_given_or_only;
@@ -58,7 +58,7 @@ pub(crate) async fn ec2(client: &Client, format: Format, command: Ec2Command) ->
                 ssh_profile: name_given_or_only(client, Kind::SshProfile, ssh_profile).await?,
                 timeout,
             };
-            let started = launch_ec2(client, profile.as_str(), &launch).await?;
+            let started = client.launch_ec2(profile.as_str(), &launch).await?;
             runs::run::show_and_cancel_on_interrupt(
                 client,
                 format,

@@ -163,7 +163,7 @@ pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> D
         (None, Some(cluster), Some(nodes)) => {
             with_notes(
                 client,
-                client.resize(cluster.as_str(), &Desired { desired: nodes, hold: args.hold }).await?,
+                client.scale(cluster.as_str(), &Desired { desired: nodes, hold: args.hold }).await?,
             )
             .await
         }

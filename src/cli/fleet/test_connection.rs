@@ -2,7 +2,7 @@
 
 use clap::Args;
 use rscaler_client::Client;
-use rscaler_types::{HostTest, Kind, Name};
+use rscaler_types::{ConnectionTest, Kind, Name};
 use serde::Serialize;
 
 use crate::complete;
@@ -32,8 +32,8 @@ const COLUMNS: &[Column<Row>] = &[
     ("detail", |row| cell(&row.detail)),
 ];
 
-fn rows(tested: &HostTest) -> Vec<Row> {
-    let steps = tested.connection.steps.iter();
+fn rows(tested: &ConnectionTest) -> Vec<Row> {
+    let steps = tested.steps.iter();
     let steps = steps.map(|step| Row { step: cell(&step.step), ok: step.ok, detail: step.detail.clone() });
     let jvms = tested.jvms.iter().map(|jvm| {
         let warning = jvm.warning.as_ref().map(|why| format!("; {why}")).unwrap_or_default();
@@ -43,28 +43,27 @@ fn rows(tested: &HostTest) -> Vec<Row> {
 }
 
 pub(crate) async fn test(client: &Client, format: Format, args: TestConnectionArgs) -> Done {
-    let tested = client.test_host(args.node.as_str()).await?;
+    let tested = client.test_connection(args.node.as_str()).await?;
     if format == Format::Table {
         output::items(format, &rows(&tested), COLUMNS)?;
     } else {
         output::object(format, &tested)?;
     }
-    let connection = &tested.connection;
-    for peer in &connection.not_reconnected {
+    for peer in &tested.not_reconnected {
         eprintln!("warning: peer {} may still use an older login: it does not answer", cell(peer));
     }
-    if connection.ok {
+    if tested.ok {
         return Ok(());
     }
     if let Some(failed) = tested.jvms.iter().find(|jvm| !jvm.ok) {
-        let ssh = if connection.steps.is_empty() { "" } else { ", although SSH works" };
+        let ssh = if tested.steps.is_empty() { "" } else { ", although SSH works" };
         return Err(Failure::Failed(format!(
             "JVM `{}` of host `{}` can't be read{ssh}",
             failed.jvm, args.node
         )));
     }
     let peers = client.peers().await?;
-    let peer = peers.iter().find(|peer| peer.id == connection.peer);
-    let peer = peer.map_or_else(|| connection.peer.to_string(), |peer| cell(&peer.name));
+    let peer = peers.iter().find(|peer| peer.id == tested.peer);
+    let peer = peer.map_or_else(|| tested.peer.to_string(), |peer| cell(&peer.name));
     Err(Failure::Failed(format!("peer {peer} does not reach host `{}`", args.node)))
 }

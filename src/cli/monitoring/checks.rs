@@ -83,7 +83,7 @@ pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) ->
     if args.now
         && let Some(node) = &args.node
     {
-        rscaler_client::read_now(client, node, args.counter.as_ref()).await?;
+        client.read_now(node, args.counter.as_ref()).await?;
         eprintln!("{node} is being read; `rscaler checks --host {node}` shows the results");
         return Ok(());
     }

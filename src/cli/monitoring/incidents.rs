@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use rscaler_client::{Client, incident_summary};
+use rscaler_client::Client;
 use rscaler_types::{Acknowledge, Incident, IncidentCount, IncidentState, IncidentSummary, Kind, Name, Span};
 use serde_json::{Value, json};
 
@@ -174,13 +174,13 @@ async fn list(client: &Client, format: Format, args: IncidentsArgs) -> Done {
         .with(&[Kind::Cluster], args.cluster.as_ref())
         .with(&[Kind::Node], args.node.as_ref());
     if from.is_some()
-        && let Ok(IncidentSummary { kept_since: Some(since), .. }) = incident_summary(client, &filter).await
+        && let Ok(IncidentSummary { kept_since: Some(since), .. }) = client.incident_summary(&filter).await
     {
         eprintln!("warning: incidents that ended before {} are no longer kept", moment(&since));
     }
     if args.by.is_some() {
         let read =
-            async || Ok::<_, Failure>(names.checked(incident_summary(client, &filter).await?.triggers).await);
+            async || Ok::<_, Failure>(names.checked(client.incident_summary(&filter).await?.triggers).await);
         let list = List::new(COUNT_COLUMNS, |count| format!("trigger/{}", count.trigger));
         if args.csv {
             return print_counts_as_csv(&list.arrange(&args.options, read().await?)?, &args.options);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use rscaler_client::{Client, promql_graph};
+use rscaler_client::Client;
 use rscaler_types::{Name, PromqlResult, PromqlSeries};
 
 use super::query::{draw, time};
@@ -46,7 +46,7 @@ pub(super) async fn show(
         When::During(range, step) => {
             let usual = (range.end().saturating_sub(*range.start()) / STEPS / 1000).max(1) * 1000;
             if style == Style::Graph && format == Format::Table {
-                let graph = promql_graph(client, expression, range, step.unwrap_or(usual)).await?;
+                let graph = client.promql_graph(expression, range, step.unwrap_or(usual)).await?;
                 if let Some(seconds) = graph.resolution {
                     let span = output::age(seconds.ceil() as i64);
                     eprintln!("note: peaks and dips shorter than {span} may go further than shown");

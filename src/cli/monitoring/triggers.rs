@@ -253,7 +253,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
         }
         TriggerCommand::Test { name: None, files, .. } => super::rules::test(format, &files),
         TriggerCommand::Test { name: Some(name), since, .. } => {
-            let request = TestTrigger { since: Some(since), trigger: None };
+            let request = TestTrigger { since: Some(since), ..TestTrigger::default() };
             let test = client.test_trigger(name.as_str(), &request).await?;
             if format != Format::Table {
                 return output::object(format, &test);

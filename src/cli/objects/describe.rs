@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use clap::Args;
-use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
+use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter, TaskFilter};
 use rscaler_types::{Event, HostChange, Kind, Mark, Name, NodeState, Reference, Run, Standing, Time};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -163,24 +163,22 @@ pub(crate) async fn newest_runs(
     most: usize,
 ) -> Result<Option<Vec<Run>>, Error> {
     let mut filter = RunFilter::default();
-    let mut search = RunSearch::default();
     match kind {
         Kind::Cluster => filter.cluster = Some(name.to_string()),
         Kind::Trigger => filter.trigger = Some(name.clone()),
         Kind::Schedule => filter.schedule = Some(name.clone()),
-        Kind::Action => search.action = Some(name.clone()),
-        Kind::Job => {}
+        Kind::Action => filter.action = Some(name.clone()),
+        Kind::Job => filter.job = Some(name.clone()),
         _ => return Ok(None),
     }
-    let job = (kind == Kind::Job).then_some(name);
-    client.search_runs_of_job((&filter, &search, job), most).await.map(Some)
+    client.runs(&filter, most).await.map(Some)
 }
 
 async fn history_of(client: &Client, kind: Kind, name: &Name) -> Result<Option<Vec<HostChange>>, Error> {
     if kind != Kind::Node {
         return Ok(None);
     }
-    rscaler_client::host_history(client, name, CHANGES_MAX).await.map(Some)
+    client.host_history(name, CHANGES_MAX).await.map(Some)
 }
 
 /// Returns the newest tasks of a host. The text output shows the host's history instead.

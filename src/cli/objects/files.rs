@@ -77,7 +77,7 @@ async fn put(client: &Client, name: Option<Name>, path: &Path) -> Done {
         )));
     }
     let bytes = content.len();
-    super::warn(&client.put_file_content_with_warnings(name.as_str(), content.into()).await?);
+    super::warn(&client.put_file_content(name.as_str(), content.into()).await?);
     output::print_line(&format!("file/{name} stored, {bytes} bytes"))
 }
 

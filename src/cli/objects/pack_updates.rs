@@ -90,7 +90,7 @@ async fn chosen(
     targets: &[String],
     edits: Option<&str>,
 ) -> Result<Vec<PackObject>, Failure> {
-    let mut objects = rscaler_client::packs::objects(client, edits).await?;
+    let mut objects = client.pack_objects(edits).await?;
     if let Some(unknown) =
         targets.iter().find(|target| !objects.iter().any(|object| is_meant(object, target)))
     {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use clap::Args;
-use rscaler_client::{Client, node_summary};
+use rscaler_client::Client;
 use rscaler_model::measures;
 use rscaler_types::{Kind, Name, PromqlResult, Standing, Time};
 use serde_json::{Value, json};
@@ -231,7 +231,7 @@ async fn print_summary(client: &Client, format: Format, args: TopArgs, named: &[
     }
     let labels = selection.labels()?;
     let filter = json!({"columns": columns, "from": period.start(), "to": period.end(), "cluster": selection.cluster()});
-    let mut table = node_summary(client, &filter).await?;
+    let mut table = client.node_summary(&filter).await?;
     // Check that the names exist only if they have no rows, because a removed host or cluster may still have rows.
     if table.rows.is_empty() {
         selection.check(client).await?;

@@ -84,7 +84,7 @@ pub(crate) async fn settings(client: &Client, format: Format, command: SettingsC
                 };
                 patch.insert(name.to_string(), value);
             }
-            client.change_settings_with_warnings(&Value::Object(patch), now).await?
+            client.change_settings(&Value::Object(patch), now).await?
         }
     };
     output::object(format, &settings)?;

@@ -20,7 +20,7 @@ pub(super) mod verdict;
 use std::io::Write;
 
 use clap::{Args, Subcommand};
-use rscaler_client::{Client, ITEMS_MAX, RunFilter, RunSearch, TaskFilter, search_runs_by_cause};
+use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
 use rscaler_model::Timestamp;
 use rscaler_types::{
     Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunOutput, RunState, StepState,
@@ -525,28 +525,25 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
                 .with(&[Kind::Job], args.job.as_ref())
                 .with(&[Kind::Action], args.action.as_ref())
                 .with(&[Kind::User, Kind::Token], args.by.as_ref());
+            let now = jiff::Timestamp::now().as_millisecond();
+            let [from, to] =
+                [args.since, args.until].map(|time| Some(Timestamp(query::ms(time?, now)).into()));
             let filter = RunFilter {
                 state: args.state,
                 cluster: args.cluster.map(|name| name.to_string()),
                 node: args.node,
                 trigger: args.trigger,
                 schedule: args.schedule,
+                job: args.job,
+                cause: args.cause,
+                action: args.action,
+                by: args.by,
+                text: args.text,
+                from,
+                to,
                 ..RunFilter::default()
             };
-            let now = jiff::Timestamp::now().as_millisecond();
-            let [from, to] =
-                [args.since, args.until].map(|time| Some(Timestamp(query::ms(time?, now)).into()));
-            let search = RunSearch { action: args.action, by: args.by, text: args.text, from, to };
-            let read = async || {
-                let runs = search_runs_by_cause(
-                    client,
-                    (&filter, &search, args.job.as_ref()),
-                    args.cause.as_deref(),
-                    args.limit,
-                )
-                .await?;
-                Ok(names.checked(runs).await)
-            };
+            let read = async || Ok(names.checked(client.runs(&filter, args.limit).await?).await);
             let list = List::new(RUN_COLUMNS, |run| format!("run/{}", run.id)).of_newest(args.limit);
             list.print(format, &args.options, read).await.map(|_| ())
         }
@@ -600,7 +597,7 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
         RunsCommand::Retry { id, failed, with, waiting } => {
             let with = arguments::complete(with, &erased_parameters(&client.run(id).await?))?;
             let request = RetryRequest { failed_only: failed, with };
-            let (started, warnings) = client.retry_run_with_warnings(id, &request).await?;
+            let (started, warnings) = client.retry_run(id, &request).await?;
             warnings.iter().for_each(|warning| eprintln!("warning: {}", printable(warning)));
             waiting.finish(client, format, started, "").await
         }

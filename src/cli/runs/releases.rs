@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 
 use clap::{Args, Subcommand};
-use rscaler_client::{Client, releases as calls};
+use rscaler_client::Client;
 use rscaler_types::{
     Argument, Arguments, JobRequest, Kind, Name, PromoteRequest, ReleaseEntry, ReleasePlan, ReleaseSource,
     ReleaseSourceType, RollbackRequest, Run, RunStarted,
@@ -118,7 +118,7 @@ pub(crate) async fn releases(client: &Client, format: Format, args: ReleasesArgs
         (Some(ReleasesCommand::Promote(args)), _) => promote(client, format, args).await,
         (None, Some(cluster)) => {
             let list = List::new(COLUMNS, |release| format!("release/{}", release.number));
-            list.print(format, &args.options, async || Ok(calls::list(client, &cluster).await?)).await?;
+            list.print(format, &args.options, async || Ok(client.releases(&cluster).await?)).await?;
             Ok(())
         }
         (None, None) => Err(Failure::Failed("name a cluster: `rscaler releases CLUSTER`".to_string())),
@@ -141,22 +141,22 @@ pub(super) fn job_with_values(job: &Name, run: &Run) -> String {
 async fn roll_back(client: &Client, format: Format, args: RollbackArgs) -> Done {
     let RollbackArgs { cluster, to, fast, start } = args;
     let mut request = RollbackRequest { to, job: start.job.clone(), fast };
-    let planned = calls::plan_rollback(client, &cluster, &request).await?;
+    let planned = client.plan_rollback(&cluster, &request).await?;
     let number = planned.release.number;
     request.to = Some(number);
     let title = format!("roll {cluster} back to release {number}");
-    start.carry_out(client, format, &title, &planned, calls::roll_back(client, &cluster, &request)).await
+    start.carry_out(client, format, &title, &planned, client.roll_back(&cluster, &request)).await
 }
 
 async fn promote(client: &Client, format: Format, args: PromoteArgs) -> Done {
     let PromoteArgs { source, destination, release, with, with_secret, start } = args;
     let with = arguments::complete_with_secrets(with, with_secret, &[])?;
     let mut request = PromoteRequest { from: source, release, job: start.job.clone(), with };
-    let planned = calls::plan_promotion(client, &destination, &request).await.map_err(with_option_hint)?;
+    let planned = client.plan_promotion(&destination, &request).await.map_err(with_option_hint)?;
     let number = planned.release.number;
     request.release = Some(number);
     let title = format!("promote release {number} of {} to {destination}", request.from);
-    start.carry_out(client, format, &title, &planned, calls::promote(client, &destination, &request)).await
+    start.carry_out(client, format, &title, &planned, client.promote(&destination, &request)).await
 }
 
 impl StartOptions {

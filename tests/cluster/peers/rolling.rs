@@ -84,7 +84,7 @@ fn pushes(load: Load) -> JoinHandle<Vec<i64>> {
             let v = times.len() as f64;
             let counter = "pushed".to_string();
             let node = "web01".to_string();
-            let sample = Sample { counter, node, jvm: None, instance: None, t: Some(next), v };
+            let sample = Sample { counter, node, t: Some(next), v, ..Sample::default() };
             let pushed = load.client.push_samples(&Pushed { samples: vec![sample] }).await;
             let pushed = pushed.unwrap_or_else(|error| panic!("pushing {v}: {error:?}"));
             assert_eq!((pushed.accepted, pushed.dropped), (1, 0), "sample {v}");

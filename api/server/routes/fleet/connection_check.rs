@@ -13,8 +13,8 @@ use crate::routes::resources::unsaved;
 use rscaler_access::Access;
 use rscaler_types::Problem;
 use rscaler_types::{
-    ConnectionQuestion, ConnectionStage, ConnectionTest, Document, HostTest, JvmProfile, JvmTest,
-    JvmTestQuestion, Node, ReportedStep, Resource, Subject,
+    ConnectionQuestion, ConnectionStage, ConnectionTest, Document, JvmProfile, JvmTest, JvmTestQuestion,
+    Node, ReportedStep, Resource, Subject,
 };
 
 /// How long the steps over SSH may take.
@@ -35,7 +35,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .describe(&format!("{steps} The document must be valid, as if it were saved."))
         .body::<Resource<Node>>()
-        .answers::<HostTest>(200, "The result of each step."),
+        .answers::<ConnectionTest>(200, "The result of each step."),
         Endpoint::post(
             "/api/v1/nodes/{name}/test-connection",
             Access::OPERATOR.of(Kind::Node),
@@ -45,7 +45,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .describe(&format!(
             "{steps} If the script has run, all peers log in anew for their next work on the host. Work in progress goes on."
         ))
-        .answers::<HostTest>(200, "The result of each step."),
+        .answers::<ConnectionTest>(200, "The result of each step."),
         Endpoint::post("/api/v1/nodes/{name}/test-jvm", Access::ADMIN, "Tests a JVM profile on a host", test_jvm)
             .describe("Reads the JVM once, and stores nothing. The profile need not be saved, and the host need not list it.")
             .body::<Resource<JvmProfile>>()
@@ -65,8 +65,8 @@ async fn test_saved(request: Request) -> Answer {
     let (name, node) = saved_node(&request)?;
     let mut tested = test(&request, &name, &node).await?;
     // Reconnect only if the test reached a shell, so that a connection that may still work is not replaced by a broken one.
-    if tested.connection.steps.iter().any(|step| step.step == ConnectionStage::Shell && step.ok) {
-        tested.connection.not_reconnected = reconnect(&request, &name).await;
+    if tested.steps.iter().any(|step| step.step == ConnectionStage::Shell && step.ok) {
+        tested.not_reconnected = reconnect(&request, &name).await;
     }
     reply::ok(&tested)
 }
@@ -101,7 +101,7 @@ async fn reconnect(request: &Request, node: &Name) -> Vec<String> {
     join_all(asked).await.into_iter().flatten().collect()
 }
 
-async fn test(request: &Request, name: &Name, node: &Node) -> Result<HostTest, Problem> {
+async fn test(request: &Request, name: &Name, node: &Node) -> Result<ConnectionTest, Problem> {
     let worker = request.ctx.handle().read(|state| worker_of(state, name, &Needs::new()));
     let has_only_jvms = node.ssh_profile.is_none() && !node.jvms.is_empty();
     let reported: Vec<ReportedStep> = if has_only_jvms {
@@ -116,9 +116,8 @@ async fn test(request: &Request, name: &Name, node: &Node) -> Result<HostTest, P
     let jvms =
         if ok && !node.jvms.is_empty() { test_listed_jvms(request, name, node).await } else { Vec::new() };
     let peer = worker.map_or(0, |peer| peer.0);
-    let mut tested = HostTest::new(ConnectionTest { ok, peer, steps, not_reconnected: Vec::new() }, jvms);
-    tested.fingerprint = fingerprint;
-    Ok(tested)
+    let ok = ok && jvms.iter().all(|jvm| jvm.ok);
+    Ok(ConnectionTest { ok, peer, steps, not_reconnected: Vec::new(), jvms, fingerprint })
 }
 
 /// Tests the JVMs that the host lists. An error does not fail the request, because the result

@@ -22,7 +22,7 @@ use rscaler_access::{Access, On, VIEW};
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
 use rscaler_types::{
-    Agg, LabelledSamples, List, RolledUp, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints, Span, Time,
+    Agg, List, Pushed, RolledUp, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints, Span, Time,
 };
 
 /// The limits of one query.
@@ -87,7 +87,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
              compressed beyond that time, which happens after every 361 to 720 samples. Duplicates, and samples more than 10 s ahead of \
              the control plane's clock, are dropped. The answer says how many samples were dropped, and why.",
         )
-        .body::<LabelledSamples>()
+        .body::<Pushed>()
         .answers::<SamplesPushed>(200, "How many samples were stored."),
     ]
 }

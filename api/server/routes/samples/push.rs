@@ -16,7 +16,7 @@ use crate::request::Request;
 use crate::routes::endpoint::Answer;
 use crate::routes::reply;
 use rscaler_access::OPERATE;
-use rscaler_types::{FieldError, LabelledSample, LabelledSamples, Problem, ResourceRef};
+use rscaler_types::{FieldError, Problem, Pushed, ResourceRef, Sample};
 
 /// Limit (Counters): The size of one request that pushes samples as JSON.
 ///
@@ -35,7 +35,7 @@ pub(crate) async fn push(mut request: Request) -> Answer {
     match serde_json::from_slice::<Borrowed<'_>>(&body) {
         Ok(pushed) => store(&request, pushed.samples).await,
         Err(_) => {
-            let pushed: LabelledSamples = crate::request::read_as(crate::request::json_of(&body)?)?;
+            let pushed: Pushed = crate::request::read_as(crate::request::json_of(&body)?)?;
             store(&request, pushed.samples.iter().map(PushedSample::from).collect()).await
         }
     }
@@ -70,7 +70,7 @@ fn authorize(request: &Request, samples: &[PushedSample<'_>]) -> Result<(), Prob
     request.ctx.handle().read(|state| owners.try_for_each(|owner| caller.need_for(state, OPERATE, &owner)))
 }
 
-/// Like [`LabelledSamples`], but the texts are borrowed from the body.
+/// Like [`Pushed`], but the texts are borrowed from the body.
 #[derive(serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Borrowed<'a> {
@@ -78,7 +78,7 @@ struct Borrowed<'a> {
     samples: Vec<PushedSample<'a>>,
 }
 
-/// Like [`LabelledSample`], but with borrowed texts.
+/// Like [`Sample`], but with borrowed texts.
 #[derive(serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PushedSample<'a> {
@@ -95,8 +95,8 @@ pub(crate) struct PushedSample<'a> {
     v: f64,
 }
 
-impl<'a> From<&'a LabelledSample> for PushedSample<'a> {
-    fn from(sample: &'a LabelledSample) -> PushedSample<'a> {
+impl<'a> From<&'a Sample> for PushedSample<'a> {
+    fn from(sample: &'a Sample) -> PushedSample<'a> {
         PushedSample {
             counter: Cow::Borrowed(&sample.counter),
             node: Cow::Borrowed(&sample.node),
@@ -265,7 +265,7 @@ fn unknown(kind: Kind, text: &str) -> String {
 #[allow(clippy::unwrap_used)]
 pub(crate) fn fuzz_pushed(body: &[u8]) {
     let Ok(short) = serde_json::from_slice::<Borrowed<'_>>(body) else { return };
-    let long: LabelledSamples = crate::request::read_as(crate::request::json_of(body).unwrap()).unwrap();
+    let long: Pushed = crate::request::read_as(crate::request::json_of(body).unwrap()).unwrap();
     assert_eq!(short.samples.len(), long.samples.len());
     for (short, long) in short.samples.iter().zip(long.samples.iter().map(PushedSample::from)) {
         assert_eq!((short.key(), short.t, short.v.to_bits()), (long.key(), long.t, long.v.to_bits()));

@@ -27,7 +27,7 @@ use rscaler_access::{Access, OPERATE, VIEW};
 use rscaler_types::ResourceRef;
 use rscaler_types::{
     Acknowledge, Acknowledgement, ExecuteTrigger, FiringHold, Hold, HoldType, List, RunStarted, Standing,
-    TriggerFiring, TriggerState, TriggerSubject, TriggerTest,
+    TestTrigger, TriggerFiring, TriggerState, TriggerSubject, TriggerTest,
 };
 
 /// A page of states ends early once it names this many nodes.
@@ -56,7 +56,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                 "Evaluates stored samples in the same way as new ones. It changes nothing and runs no actions. With `trigger` in \
                  the body, you can test a definition before you save it.",
             )
-            .body_as::<tested::TestRequest>(&["application/json"], Required::False)
+            .body_as::<TestTrigger>(&["application/json"], Required::False)
             .answers::<TriggerTest>(200, "The firings, oldest first."),
         measures::endpoint(),
     ]

@@ -13,7 +13,7 @@ use rscaler_state::State;
 
 use super::computed_past::ComputedPast;
 use super::expression_past;
-use super::tested::{TestRequest, Tested};
+use super::tested::Tested;
 use crate::blocking;
 use crate::context::Context;
 use crate::limits::fair::FairPermit;
@@ -24,7 +24,7 @@ use rscaler_access::VIEW;
 use rscaler_access::caller::Caller;
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
-use rscaler_types::{Span, TestFiring, TriggerTest};
+use rscaler_types::{Span, TestFiring, TestTrigger, TriggerTest};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 const SINCE_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
@@ -34,7 +34,7 @@ const SAMPLES_MAX: usize = 4_000_000;
 pub(crate) async fn test(mut request: Request) -> Answer {
     let name = request.name(0, Kind::Trigger)?;
     request.query()?.finish()?;
-    let body: TestRequest = request.json_or_default().await?;
+    let body: TestTrigger = request.json_or_default().await?;
     let since = body.since.map_or(DAY, |Span(since)| since);
     if since.is_zero() || since > SINCE_MAX {
         return Err(Problem::field("/since", "longer than zero, at most 366d"));

@@ -5,32 +5,12 @@ use std::sync::Arc;
 
 use rscaler_command::{Change, Expect};
 use rscaler_model::{Counter, CounterSource, Kind, Name, Spec, Trigger};
-use rscaler_types::{Document, Draft, FieldError, Problem, Span, read_document};
-use serde::Deserialize;
+use rscaler_types::{Document, Draft, FieldError, Problem, TestTrigger, read_document};
 use serde_json::Value;
-use utoipa::ToSchema;
 
 use crate::request::{Request, missing};
 
 const COUNTERS_MAX: usize = 16;
-
-// This type is separate from `rscaler_types::TestTrigger`, which can't get new fields because other programs construct it field by field.
-/// A request to find out when a trigger would have fired.
-#[derive(Default, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = TestTrigger)]
-pub(super) struct TestRequest {
-    /// How far back to look, at most 366d. Default: 1d.
-    pub(super) since: Option<Span>,
-    /// The definition to test, as a trigger document. Default: the stored trigger.
-    #[schema(value_type = Option<Object>)]
-    trigger: Option<Value>,
-    /// Documents of counters of type `query`, saved or not: at most 16. Their past is computed from their PromQL, in about
-    /// 10,000 steps, in place of their stored samples.
-    #[serde(default)]
-    #[schema(value_type = Vec<Object>)]
-    counters: Vec<Value>,
-}
 
 pub(super) struct Tested {
     pub(super) trigger: Trigger,
@@ -39,7 +19,7 @@ pub(super) struct Tested {
 }
 
 impl Tested {
-    pub(super) fn read(request: &Request, name: &Name, body: TestRequest) -> Result<Tested, Problem> {
+    pub(super) fn read(request: &Request, name: &Name, body: TestTrigger) -> Result<Tested, Problem> {
         if body.counters.len() > COUNTERS_MAX {
             return Err(Problem::field("/counters", "at most 16"));
         }

@@ -196,7 +196,7 @@ async fn push_project(client: &rscaler_client::Client) {
     let piece = archive.into_inner().unwrap().finish().unwrap();
     let pieces = vec![hex::encode(rscaler_model::Piece::digest(&piece))];
     let push = rscaler_types::ProjectPush { pieces };
-    assert_eq!(client.push_project("app", &push).await.unwrap().missing, push.pieces);
+    assert_eq!(client.push_project("app", &push).await.unwrap().0.missing, push.pieces);
     client.add_project_piece("app", piece).await.unwrap();
-    assert_eq!(client.push_project("app", &push).await.unwrap().version, Some(1));
+    assert_eq!(client.push_project("app", &push).await.unwrap().0.version, Some(1));
 }

@@ -184,8 +184,7 @@ async fn a_trigger_says_what_became_of_the_run_that_followed() {
     for _ in 0..4 {
         InMemoryEngine::advance(&fixture.handle, Duration::from_secs(10)).await.unwrap();
         let t = Some(fixture.handle.read(|state| state.clock().wall.0));
-        let sample =
-            Sample { counter: "queue".into(), node: "web01".into(), jvm: None, instance: None, t, v: 9.0 };
+        let sample = Sample { counter: "queue".into(), node: "web01".into(), t, v: 9.0, ..Sample::default() };
         client.push_samples(&Pushed { samples: vec![sample] }).await.unwrap();
     }
     let firing = async || client.trigger_state("busy").await.unwrap().firings.remove(0);
@@ -262,7 +261,7 @@ async fn a_run_is_cancelled_and_repeated() {
     assert_eq!(client.run(run).await.unwrap().state, RunState::Cancelled);
     assert_eq!(client.cancel_run(run).await.unwrap_err().status(), Some(409));
     assert_eq!(client.cancel_task(task).await.unwrap_err().status(), Some(409));
-    let again = client.retry_run(run, &Default::default()).await.unwrap().run;
+    let again = client.retry_run(run, &Default::default()).await.unwrap().0.run;
     assert_eq!(client.run(again).await.unwrap().retry_of, Some(run));
 }
 

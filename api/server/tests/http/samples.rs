@@ -8,7 +8,7 @@ use rscaler_types::{Agg, Pushed, Sample, SampleQuery, Span, Standing, TestTrigge
 use crate::support::{ADMIN, Answer, Fixture, OPERATOR, VIEWER, start, start_with};
 
 fn sample(node: &str, t: i64, v: f64) -> Sample {
-    Sample { counter: "queue".into(), node: node.into(), jvm: None, instance: None, t: Some(t), v }
+    Sample { counter: "queue".into(), node: node.into(), t: Some(t), v, ..Sample::default() }
 }
 
 fn now(fixture: &Fixture) -> i64 {
@@ -121,14 +121,17 @@ async fn a_trigger_fires_on_written_samples_and_says_so() {
         assert_eq!(found["items"][0]["subjects"][0]["node"].as_str(), (count > 0).then_some("web01"));
     }
     // The test evaluates the same samples in the same way: the trigger would have fired once.
-    let asked = TestTrigger { since: Some(Span::secs(3600)), trigger: None };
+    let asked = TestTrigger { since: Some(Span::secs(3600)), ..TestTrigger::default() };
     let test = fixture.client(VIEWER).test_trigger("busy", &asked).await.unwrap();
     assert_eq!((test.firings.len(), test.samples, test.truncated), (1, 4, false));
     assert_eq!(test.firings[0].recovered, None);
     // With another threshold it would not have fired.
     let mut other = client.get::<serde_json::Value>(rscaler_types::Kind::Trigger, "busy").await.unwrap();
     other["when"][0]["threshold"] = serde_json::json!(90);
-    let test = client.test_trigger("busy", &TestTrigger { since: None, trigger: Some(other) }).await.unwrap();
+    let test = client
+        .test_trigger("busy", &TestTrigger { trigger: Some(other), ..TestTrigger::default() })
+        .await
+        .unwrap();
     assert_eq!(test.firings.len(), 0);
     assert_eq!(client.test_trigger("none", &TestTrigger::default()).await.unwrap_err().status(), Some(404));
     assert_eq!(client.trigger_state("none").await.unwrap_err().status(), Some(404));
@@ -144,7 +147,7 @@ async fn a_test_on_the_past_knows_what_came_before_and_which_hosts_never_sent_a_
     InMemoryEngine::advance(&fixture.handle, Duration::from_secs(400)).await.unwrap();
     client.push_samples(&Pushed { samples }).await.unwrap();
     // The condition has held since long before the tested minute.
-    let asked = TestTrigger { since: Some(Span::secs(60)), trigger: None };
+    let asked = TestTrigger { since: Some(Span::secs(60)), ..TestTrigger::default() };
     let test = client.test_trigger("busy", &asked).await.unwrap();
     assert_eq!((test.firings.len(), test.firings[0].recovered), (1, None));
     assert!((5..=7).contains(&test.samples), "{} samples in a minute", test.samples);
@@ -152,7 +155,7 @@ async fn a_test_on_the_past_knows_what_came_before_and_which_hosts_never_sent_a_
     let mut silent = client.get::<serde_json::Value>(rscaler_types::Kind::Trigger, "busy").await.unwrap();
     silent["no_data"] = serde_json::json!({"fire_after": "1m"});
     silent["per"] = "node".into();
-    let asked = TestTrigger { since: Some(Span::secs(300)), trigger: Some(silent) };
+    let asked = TestTrigger { since: Some(Span::secs(300)), trigger: Some(silent), ..TestTrigger::default() };
     let test = client.test_trigger("busy", &asked).await.unwrap();
     let nodes: Vec<_> =
         test.firings.iter().filter_map(|firing| Some(firing.node.as_ref()?.as_str())).collect();

@@ -52,26 +52,6 @@ async fn a_peers_own_certificate_is_trusted_by_its_file() {
 }
 
 #[tokio::test]
-async fn a_certificate_is_trusted_by_its_fingerprint() {
-    use rscaler_client::{fingerprint_text, parse_fingerprint};
-
-    let fixture = start().await;
-    let certificate = own();
-    let (address, _shutdown) = secure(&fixture, &certificate).await;
-    let text = fingerprint_text(&certificate.fingerprint().unwrap());
-    for text in [text.clone(), format!("SHA256:{}", text.replace(':', "").to_lowercase())] {
-        let trust = Trust::Fingerprint(parse_fingerprint(&text).unwrap());
-        assert_eq!(client(address, trust).whoami().await.unwrap().actor, "token/admin");
-    }
-    assert_eq!(
-        [format!("{text}:00"), text.replace(':', "-")].map(|text| parse_fingerprint(&text)),
-        [None; 2]
-    );
-    let error = client(address, Trust::Fingerprint(own().fingerprint().unwrap())).whoami().await.unwrap_err();
-    assert!(matches!(error, Error::Untrusted(_)) && error.to_string().contains("fingerprint"), "{error}");
-}
-
-#[tokio::test]
 async fn another_certificate_is_not_trusted() {
     let fixture = start().await;
     let (address, _shutdown) = secure(&fixture, &own()).await;

@@ -3,7 +3,7 @@
 use std::io::IsTerminal as _;
 
 use futures::{StreamExt as _, stream};
-use rscaler_client::{Client, find_jvms, watch_jvm};
+use rscaler_client::Client;
 use rscaler_types::FoundJvm;
 
 use super::trust::{CONCURRENT_HOSTS, is_confirmed};
@@ -13,7 +13,7 @@ use crate::output::cell;
 
 /// Returns the JVMs on a host that are not monitored yet.
 async fn find(client: &Client, host: &Host) -> Result<Vec<FoundJvm>, Failure> {
-    let found = find_jvms(client, &host.name).await?;
+    let found = client.find_jvms(&host.name).await?;
     match found.failure {
         Some(why) => Err(Failure::Failed(why)),
         None => Ok(found.jvms.into_iter().filter(|jvm| jvm.watched_as.is_none()).collect()),
@@ -64,7 +64,7 @@ pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) ->
 /// Adds the JVM to its host. Returns whether the JVM is monitored now.
 async fn watch(client: &Client, host: &Host, jvm: &FoundJvm) -> Result<bool, Failure> {
     let title = format!("JVM `{}` of `{}`", jvm.name, host.name);
-    let watched = match watch_jvm(client, &host.name, jvm.pid).await {
+    let watched = match client.watch_jvm(&host.name, jvm.pid).await {
         // The JVM has ended, or its host no longer answers. Skip it, so that the remaining JVMs are still added.
         Err(error) if error.status() == Some(409) => {
             eprintln!("{title} is left out: {}", cell(&Failure::from(error).message().unwrap_or_default()));

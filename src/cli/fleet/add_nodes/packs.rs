@@ -109,7 +109,7 @@ pub(crate) async fn run(
 async fn list(client: &Client, format: Format) -> Done {
     let stored: Vec<Value> = client.list(Kind::Counter, None, ITEMS_MAX).await?;
     let shipped = packs::shipped().filter_map(|pack| pack.documents().into_iter().next());
-    let objects = rscaler_client::packs::objects(client, None).await?;
+    let objects = client.pack_objects(None).await?;
     let mut all = BTreeMap::new();
     for (counter, is_stored) in
         shipped.map(|counter| (counter, false)).chain(stored.into_iter().map(|counter| (counter, true)))

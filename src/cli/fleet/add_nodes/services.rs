@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use futures::{StreamExt as _, stream};
-use rscaler_client::{Client, find_services};
+use rscaler_client::Client;
 use rscaler_types::{FoundService, FoundServices, Kind, Name};
 use serde_json::Value;
 
@@ -64,7 +64,7 @@ pub(super) async fn find(client: &Client, cluster: &Name, hosts: &[&Host]) -> Re
 }
 
 async fn search(client: &Client, host: &Host) -> FoundServices {
-    find_services(client, &host.name).await.unwrap_or_else(|error| FoundServices {
+    client.find_services(&host.name).await.unwrap_or_else(|error| FoundServices {
         services: Vec::new(),
         failure: Some(Failure::from(error).message().unwrap_or_default()),
     })

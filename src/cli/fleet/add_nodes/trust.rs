@@ -2,7 +2,7 @@
 
 use futures::{StreamExt as _, stream};
 use rscaler_client::Client;
-use rscaler_types::{ConnectionStage, HostKeys, HostTest, OfferedHostKey};
+use rscaler_types::{ConnectionStage, ConnectionTest, HostKeys, OfferedHostKey};
 
 use super::{AddArgs, Host};
 use crate::confirm;
@@ -75,17 +75,13 @@ async fn test<'a>(
         if let Some(key) = key {
             client.set_host_keys(&host.name, &HostKeys { keys: vec![key] }).await?;
         }
-        client.test_host(&host.name).await
+        client.test_connection(&host.name).await
     };
     let (failure, offered) = match tested.await {
         Ok(test) if has_other_key(&test, &args.fingerprints) => (Some(OTHER_KEY.to_string()), None),
-        Ok(test) => test
-            .connection
-            .steps
-            .into_iter()
-            .find(|step| !step.ok)
-            .map(|step| (step.detail, step.host_key))
-            .unzip(),
+        Ok(test) => {
+            test.steps.into_iter().find(|step| !step.ok).map(|step| (step.detail, step.host_key)).unzip()
+        }
         Err(error) => (Some(error.to_string()), None),
     };
     host.failure = failure;
@@ -93,9 +89,8 @@ async fn test<'a>(
 }
 
 /// Returns whether the user has given fingerprints, and the peer has accepted a key that matches none of them.
-fn has_other_key(test: &HostTest, given: &[String]) -> bool {
-    let is_accepted =
-        test.connection.steps.iter().any(|step| step.ok && step.step == ConnectionStage::HostKey);
+fn has_other_key(test: &ConnectionTest, given: &[String]) -> bool {
+    let is_accepted = test.steps.iter().any(|step| step.ok && step.step == ConnectionStage::HostKey);
     is_accepted && !given.is_empty() && !test.fingerprint.as_ref().is_some_and(|found| given.contains(found))
 }
 
@@ -114,7 +109,7 @@ mod tests {
         ] {
             let step = json!({"step": "host-key", "ok": true, "detail": detail});
             let answer = json!({"ok": true, "peer": 1, "steps": [step], "fingerprint": fingerprint});
-            let test: HostTest = serde_json::from_value(answer).expect("it has all required fields");
+            let test: ConnectionTest = serde_json::from_value(answer).expect("it has all required fields");
             assert_eq!(has_other_key(&test, &["SHA256:a".to_string()]), expected, "{detail}");
             assert!(!has_other_key(&test, &[]));
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use rscaler_client::{Client, add_service, list_services};
+use rscaler_client::Client;
 use rscaler_documents::packs;
 use rscaler_types::{
     Cluster, Kind, Name, NamedServer, Node, Resource, ServiceState, ServiceStatus, Span, Text, Time,
@@ -156,7 +156,7 @@ pub(super) async fn add(client: &Client, format: Format, args: AddArgs) -> Done 
         timeout: args.timeout,
         owner: args.owner,
     };
-    let added = add_service(client, &cluster, &entry).await?;
+    let added = client.add_service(&cluster, &entry).await?;
     crate::objects::warn(&added.warnings);
     add_nodes::print_created(
         added.created.iter().map(|object| (object.kind.as_str(), object.name.as_str())),
@@ -164,7 +164,7 @@ pub(super) async fn add(client: &Client, format: Format, args: AddArgs) -> Done 
     );
 
     eprintln!("Cluster `{cluster}` has the entry in its `services`. Waiting for the first reading");
-    let listed = list_services(client, Some(&cluster), entry.node.as_ref()).await?;
+    let listed = client.list_services(Some(&cluster), entry.node.as_ref()).await?;
     for ServiceStatus { node, pack, .. } in
         listed.iter().filter(|service| is_ignored_pack(service, &args.pack))
     {
@@ -235,7 +235,7 @@ fn read_authority(path: &Path) -> Result<Text, Failure> {
 pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
     let entry = args.to_ignored()?;
     let cluster = cluster_of(client, &args.host).await?;
-    let listed = list_services(client, None, Some(&args.host)).await?;
+    let listed = client.list_services(None, Some(&args.host)).await?;
     let own = Vec::from_iter(listed.iter().filter(|service| service.pack == entry.pack.as_str()));
     // The script of an earlier release lists no single servers, and a job's server is listed only while it runs.
     if own.is_empty() && packs::named(entry.pack.as_str()).is_none() {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal as _;
 
 use clap::Args;
-use rscaler_client::{Client, list_services, read_now};
+use rscaler_client::Client;
 use rscaler_types::{Kind, Name, RunRequest, ServiceGrant, ServiceState, ServiceStatus, Text};
 use serde_json::Value;
 
@@ -89,7 +89,7 @@ pub(super) async fn grant(client: &Client, format: Format, args: GrantArgs) -> D
     if let Some(cluster) = &args.cluster {
         client.get::<Value>(Kind::Cluster, cluster.as_str()).await?;
     }
-    let mut services = list_services(client, args.cluster.as_ref(), None).await?;
+    let mut services = client.list_services(args.cluster.as_ref(), None).await?;
     services.retain(|service| {
         service.grant.is_some() && (args.hosts.is_empty() || args.hosts.contains(&service.node))
     });
@@ -146,7 +146,7 @@ async fn carry_out(
         }
     }
     for host in BTreeSet::from_iter(planned.iter().flat_map(|grant| &grant.hosts)) {
-        read_now(client, host, None).await?;
+        client.read_now(host, None).await?;
     }
     wait_for(client, chosen, |service| {
         service.grant.is_none() || !granted.contains(&(&service.node, name_of(service)))

@@ -7,7 +7,7 @@ pub(super) mod grants;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use rscaler_client::{Client, list_services};
+use rscaler_client::Client;
 use rscaler_types::{Kind, Name, ServiceState, ServiceStatus};
 use tokio::time::{Instant, sleep};
 
@@ -102,7 +102,7 @@ async fn list(client: &Client, format: Format, args: &ServicesArgs) -> Done {
         .with(&[Kind::Node], args.node.as_ref())
         .with(&[Kind::Cluster], args.cluster.as_ref());
     let read = async || {
-        let mut all = list_services(client, args.cluster.as_ref(), args.node.as_ref()).await?;
+        let mut all = client.list_services(args.cluster.as_ref(), args.node.as_ref()).await?;
         all.retain(|service| !args.failing || service.reason.is_some());
         Ok::<_, Failure>(names.checked(all).await)
     };
@@ -119,7 +119,7 @@ async fn wait_for(
     let deadline = Instant::now() + READING_WAIT_MAX;
     loop {
         let began = Instant::now();
-        let mut all = list_services(client, None, None).await?;
+        let mut all = client.list_services(None, None).await?;
         all.retain(&chosen);
         if all.iter().all(&ready) || Instant::now() > deadline {
             return Ok(all);

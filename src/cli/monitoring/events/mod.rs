@@ -7,7 +7,6 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use futures::StreamExt;
-use rscaler_client::events::Search;
 use rscaler_client::{Client, EventFilter};
 use rscaler_types::{Event, EventType, Expiry, Kind, Name};
 use serde_json::Value;
@@ -113,22 +112,21 @@ fn object(text: &str) -> anyhow::Result<(Kind, Option<String>)> {
     Ok((kind, name.map(values::name).transpose()?.map(|name| name.to_string())))
 }
 
-/// The objects and the actor that a search names.
-fn names_in<'a>(client: &'a Client, search: &Search) -> NameFilters<'a> {
-    let filter = &search.filter;
+/// The objects and the actor that a filter names.
+fn names_in<'a>(client: &'a Client, filter: &EventFilter) -> NameFilters<'a> {
     let places = NameFilters::new(client)
-        .with(&[Kind::Node], search.host.as_ref())
-        .with(&[Kind::Cluster], search.cluster.as_ref());
+        .with(&[Kind::Node], filter.host.as_ref())
+        .with(&[Kind::Cluster], filter.cluster.as_ref());
     let object = filter.object.as_deref().zip(filter.name.as_deref());
     let actor = filter.actor.as_deref().and_then(|actor| actor.split_once('/'));
     let named = object.into_iter().chain(actor).filter_map(|(kind, name)| Some((kind_of(kind).ok()?, name)));
     named.fold(places, |names, (kind, name)| names.with(&[kind], Some(name)))
 }
 
-impl From<FilterArgs> for Search {
-    fn from(args: FilterArgs) -> Search {
+impl From<FilterArgs> for EventFilter {
+    fn from(args: FilterArgs) -> EventFilter {
         let object = args.object.or(args.node.map(|node| (Kind::Node, Some(node.to_string()))));
-        let filter = EventFilter {
+        EventFilter {
             kind: args.kind,
             actor: args.by,
             address: args.from,
@@ -137,15 +135,12 @@ impl From<FilterArgs> for Search {
             name: object.and_then(|(_, name)| name),
             from: args.since.map(period::parameter),
             to: args.until.map(period::parameter),
-            ..EventFilter::default()
-        };
-        Search {
-            filter,
             fact: args.fact,
             host: args.on_host,
             cluster: args.cluster,
             run: args.run,
             incident: args.incident,
+            ..EventFilter::default()
         }
     }
 }
@@ -187,27 +182,21 @@ pub(crate) async fn events(
         }
         Some(EventsCommand::Verify { file, .. }) => verify::verify(Some(&connect()?), file.as_deref()).await,
         Some(EventsCommand::Export { filter, after }) => {
-            let mut search = Search::from(*filter);
-            search.filter.after = after;
-            export(&connect()?, &search, &mut std::io::stdout())
+            let filter = EventFilter { after, ..EventFilter::from(*filter) };
+            export(&connect()?, &filter, &mut std::io::stdout())
                 .await
-                .map_err(|failure| naming_option(failure, &search.filter))
+                .map_err(|failure| naming_option(failure, &filter))
         }
         None => {
-            let mut search = Search::from(args.filter);
-            search.filter.audit = args.audit.then_some(true);
+            let filter = EventFilter { audit: args.audit.then_some(true), ..EventFilter::from(args.filter) };
             let columns = if args.details { COLUMNS } else { &COLUMNS[..4] };
             let list = async |client: &Client| {
-                let names = names_in(client, &search);
-                let read = async || {
-                    Ok(names.checked(rscaler_client::events::list(client, &search, args.limit).await?).await)
-                };
+                let names = names_in(client, &filter);
+                let read = async || Ok(names.checked(client.events(&filter, args.limit).await?).await);
                 let list = List::new(columns, |event| format!("event/{}", event.id)).of_newest(args.limit);
                 list.print(format, &args.options, read).await.map(|_| ())
             };
-            crate::commands::shown(&connect()?, list)
-                .await
-                .map_err(|failure| naming_option(failure, &search.filter))
+            crate::commands::shown(&connect()?, list).await.map_err(|failure| naming_option(failure, &filter))
         }
     }
 }
@@ -231,8 +220,8 @@ fn naming_option(failure: Failure, filter: &EventFilter) -> Failure {
     failure
 }
 
-async fn export(client: &Client, search: &Search, out: &mut impl Write) -> Done {
-    let mut bytes = rscaler_client::events::export(client, search).await?;
+async fn export(client: &Client, filter: &EventFilter, out: &mut impl Write) -> Done {
+    let mut bytes = client.export_events(filter).await?;
     while let Some(piece) = bytes.next().await {
         out.write_all(&piece?)?;
     }

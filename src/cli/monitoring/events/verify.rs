@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::io::BufRead;
 use std::path::Path;
 
-use rscaler_client::Client;
-use rscaler_client::events::Search;
+use rscaler_client::{Client, EventFilter};
 use rscaler_types::{AuditLink, Event};
 use serde_json::{Value, json};
 
@@ -20,7 +19,7 @@ const SHOWN_MAX: usize = 50;
 pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done {
     let mut kept = Vec::new();
     if let Some(client) = client {
-        super::export(client, &Search::default(), &mut kept).await?;
+        super::export(client, &EventFilter::default(), &mut kept).await?;
     }
     let mut chain = Chain { is_of_file: file.is_some(), ..Chain::default() };
     match file {

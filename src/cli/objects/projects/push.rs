@@ -66,7 +66,7 @@ pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Don
         hashes.iter().cloned().zip(pieces.into_iter().map(Bytes::from)).collect();
     let push = ProjectPush { pieces: hashes };
     for _ in 0..ROUNDS_MAX {
-        let (pushed, warnings) = client.push_project_with_warnings(project, &push).await?;
+        let (pushed, warnings) = client.push_project(project, &push).await?;
         crate::objects::warn(&warnings);
         let Some(version) = pushed.version else {
             let missing = pieces.iter().filter(|(hash, _)| pushed.missing.contains(hash));
