@@ -212,7 +212,9 @@ def deploy():
     assert_eq!(std::fs::read_dir(world.host.dir().join("up")).unwrap().count(), 1, "the others were closed");
     let output = world.plane.cli_ok(&["scale", "explain", "web"]);
     assert!(
-        output.contains("fewer were enough for 8 s") && output.contains("avg of load near 2"),
+        output.contains("with a target for each host of 2;")
+            && output.contains(" enough for 8 s")
+            && output.contains("avg of load near 2"),
         "{output}"
     );
     let tested = world.plane.cli_ok(&["scale", "test", "web", "--since", "1h"]);
