@@ -274,7 +274,7 @@ pub(crate) fn check_changes(changes: &[Change]) -> Result<(), Rejection> {
         };
         if let Some(field) = field {
             let mut refused = rejection(FieldError { document, ..field });
-            refused.message = format!("{kind} `{name}`: {}", refused.message);
+            refused.message = format!("{} `{name}`: {}", kind.noun(), refused.message);
             return Err(refused);
         }
     }

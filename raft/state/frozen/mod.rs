@@ -20,6 +20,6 @@ impl State {
 
     /// The word for a kind in a refusal. `apply` stores some refusals, such as that of a trigger's run, so old logs must get the old word.
     pub(crate) fn noun(&self, kind: Kind) -> &'static str {
-        if kind == Kind::Node && self.level_in_log() >= level::FREE_WORDING { "host" } else { kind.as_str() }
+        if self.level_in_log() >= level::FREE_WORDING { kind.noun() } else { kind.as_str() }
     }
 }

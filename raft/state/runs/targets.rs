@@ -467,7 +467,7 @@ pub(super) fn refused_field(
 /// Why an action that needs nodes can't choose them itself.
 pub(super) fn why_needs_target(_: &State, action: &Action) -> Option<String> {
     if !action.kind.is_fabric() && !action.kind.is_playbook() {
-        return Some("a command needs a target: cluster, firing-node, last-node or a node".to_string());
+        return Some("a command needs a target: cluster, firing-node, last-node or a host".to_string());
     }
     action.why_needs_target().map(|why| format!("this step needs a target: {why}"))
 }
