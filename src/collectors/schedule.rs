@@ -39,7 +39,7 @@ impl Cadence {
     /// and a write to the log. Short intervals are not rounded, because they have too few seconds to spread the hosts over.
     pub(super) fn of_host(interval: Duration, host: &str) -> Cadence {
         let exact = Cadence::new(interval, host);
-        // Round up, because older releases don't round and would repeat a reading that was made before their due time.
+        // Round up, so that a reading is never made before its exact time.
         let delay_ms = (-exact.offset_ms).rem_euclid(exact.step_ms());
         Cadence { offset_ms: exact.offset_ms + delay_ms, ..exact }
     }
@@ -230,7 +230,6 @@ mod tests {
         let now = old.next_due(0) + 3000;
         assert_ne!(old, new);
         assert!(new.first_due(now, Some(old.last_due(now))) > now);
-        // Older releases allow no difference.
         assert!(new.last_due(now) >= old.last_due(now));
     }
 }

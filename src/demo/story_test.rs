@@ -135,7 +135,7 @@ fn a_run_is_printed_with_its_tasks_and_their_output() {
     };
     let task = |state: &str, attempt: u32, reason: Option<&str>| -> Task {
         let defaults = json!({"id": 1, "run": 1, "step": 0, "action": "shed-load", "title": "shed-load", "type": "command", "summary": "shed",
-            "node": "web01", "peer": 2, "cancel_requested": false, "question": null, "history": [],
+            "node": "web01", "peer": 2, "cancel_requested": false, "awaiting_input": false, "question": null, "history": [],
             "output": {"kept": 0, "cut": 0, "missed": 0}, "created": time(1)});
         body(defaults, json!({"attempt": attempt, "state": state, "reason": reason}))
     };

@@ -50,8 +50,6 @@ pub struct Task {
     /// Whether somebody asked to cancel the task.
     pub cancel_requested: bool,
     /// Whether it has a `question` that nobody has answered yet.
-    #[serde(default)]
-    #[schema(required = true)]
     pub awaiting_input: bool,
     /// The question that it waits for a person to answer.
     pub question: Option<Question>,

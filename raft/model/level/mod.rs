@@ -2,7 +2,7 @@
 //!
 //! A control plane is upgraded one peer after the other, and a peer that can't read an entry of the log has to stop. So a
 //! new kind of entry gets the next level, and is refused until every peer supports that level
-//! (`rscaler_state::State::check_level`).
+//! (`rscaler_state::State::check_level`). Only for [`PREVIOUS_RELEASE`], a majority of the voters is enough.
 
 pub(crate) mod leveled;
 
@@ -22,9 +22,6 @@ pub const FINAL_DOT: u16 = 3;
 pub(crate) const SSH_OPTIONS: u16 = 3;
 /// The samples of a node stay when it is removed. Samples can be deleted, and their disk space can be limited.
 pub const PAST: u16 = 4;
-/// A peer can be asked which disturbances it has had. This adds nothing to the log; the level only shows which peers understand the
-/// request.
-pub const STEADINESS: u16 = 4;
 /// A session outlasts a stall of its peer, and a command whose peer is lost is resumed by another one.
 pub const STALLS: u16 = 4;
 /// A person can test the script of an action, in a run that has no nodes.
@@ -105,8 +102,6 @@ pub const PARSED_SCRIPTS: u16 = 12;
 pub const PACKS: u16 = 12;
 /// A backup gets its expiry when it is made.
 pub const BACKUP_EXPIRY: u16 = 12;
-/// The result of a script is stored apart from its output, which may have gaps.
-pub const KEPT_RESULTS: u16 = 12;
 /// Events, failures, stages and holds are stored as typed facts.
 pub const FACTS: u16 = 12;
 /// The leader's planners propose changes, and `apply` no longer looks for troubles.

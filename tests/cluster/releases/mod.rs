@@ -220,7 +220,7 @@ impl Release {
         if let Some(services) = &self.services {
             services.listen().await;
         }
-        announce("two peers open the data, and the third starts when they have gone on");
+        announce("two peers open the data and come to work, and the third is left out until then");
         plane.peers[0].restart();
         plane.peers[1].restart();
         plane.ready(0).await;
@@ -370,6 +370,30 @@ async fn a_peer_of_the_first_release_keeps_its_data_while_it_waits_for_others_an
     plane.ready(1).await;
     release.is_served_by(&plane, 1).await;
     release.works_in(&mut plane).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_peer_that_skips_a_release_says_to_stop_all_peers_and_can_go_on_alone() {
+    const ADVICE: &str = "p1, p3 last ran an older release: stop all peers";
+    let release = Release::named("03bca96");
+    let _addresses = release.reserve_addresses();
+    let mut plane = release.unpack();
+    plane.peers[1].restart();
+    until("the peer to log why it waits", STARTING, || async {
+        let log = plane.peers[1].log();
+        if log.contains(ADVICE) { Ok(()) } else { Err(log) }
+    })
+    .await;
+    let write = plane.ask(1, Method::POST, "clusters", Some(json!({"name": "today"}))).await;
+    let (status, problem) = write.unwrap_err();
+    assert!(status == 503 && problem.to_string().contains(ADVICE), "{status} {problem}");
+    assert_eq!(plane.peers[1].stop(), Some(0));
+
+    plane.cli_ok(&["recover", "--data-dir", plane.peers[1].data.to_str().unwrap(), "--yes"]);
+    plane.peers[1].restart();
+    plane.ready(1).await;
+    plane.apply("{kind: cluster, name: today}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
