@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Field } from "./schema";
-import { emptyIn, formOf, formsFor } from "./variants";
+import { emptyIn, formOf, formsFor, narrowed } from "./variants";
 
 const field = {
   name: "password",
@@ -17,6 +17,12 @@ it("knows each form again by the value that it begins with", () => {
   }
   expect(formOf(field, { secret: "key" })).toBe("of:secret");
   expect(formOf(field, "hush")).toBe("text");
+});
+
+it("offers the output format prometheus only to a counter that has it", () => {
+  const parse = { ...field, name: "parse", words: ["prometheus", "metrics"] };
+  expect(narrowed(parse, "", {}).words).toEqual(["metrics"]);
+  expect(narrowed(parse, "prometheus", {}).words).toEqual(["prometheus", "metrics"]);
 });
 
 it("offers to keep a stored credential only if there was one", () => {
