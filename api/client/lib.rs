@@ -188,7 +188,7 @@ impl Builder {
     }
 
     /// How long a request is repeated while no peer can take it, by default 15 s.
-    pub fn patience(mut self, timeout: Duration) -> Builder {
+    pub fn retry_timeout(mut self, timeout: Duration) -> Builder {
         self.retry_timeout = Some(timeout);
         self
     }

@@ -12,9 +12,6 @@ pub enum Trust {
     System,
     /// Certificates that one of these authorities signed, and these certificates themselves. One or more, in PEM.
     Authority(Vec<u8>),
-    /// Trusts these certificates and those that they signed. Unlike with `Authority`, even a listed certificate must be valid for the host
-    /// that the client connects to.
-    Named(Vec<u8>),
     /// Trusts every certificate. Anybody on the network path to the peer can then read and change all traffic.
     Insecure,
 }
@@ -28,7 +25,6 @@ impl Trust {
         let config = match self {
             Trust::System => rscaler_trust::named(None),
             Trust::Authority(pem) => rscaler_trust::authority(pem),
-            Trust::Named(pem) => rscaler_trust::named(Some(pem)),
             Trust::Insecure => rscaler_trust::anybody(),
         };
         config.map_err(|error| Error::Config(error.to_string()))

@@ -26,7 +26,6 @@ use rscaler_util::text::{EncodingError, decode};
 
 /// Why a text can't be parsed into documents. The messages name the line. They quote no value, because a value may be a secret.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The bytes are not text.
     #[error(transparent)]

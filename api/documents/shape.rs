@@ -67,7 +67,6 @@ impl Node {
 
 /// The type of value that a field accepts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Form {
     Text,
     /// A text or a map, such as a script or the name of its file.

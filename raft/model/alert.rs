@@ -15,7 +15,6 @@ const ALERTS_COUNTER: &str = "~alerts/";
 /// An alert: its labels and annotations describe the problem, and its host and cluster say where it is.
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Alert {
     /// The labels of the alert's series and of its trigger, and [`ALERT_NAME`].
     pub labels: BTreeMap<String, String>,

@@ -75,7 +75,7 @@ fn rows_of_applications() -> Vec<Entry> {
         serves_after: Some(rscaler_model::TaskId(300)),
         release: 2,
         catch_up: Some((RunId(7), 3)),
-        ailing: Some(Timestamp(1)),
+        failing_since: Some(Timestamp(1)),
         is_unhealthy: true,
         is_proven: true,
         is_retiring: true,

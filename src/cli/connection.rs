@@ -28,7 +28,7 @@ pub fn connect(context: Context) -> Result<Client, Failure> {
 
 /// Like `connect`, but the client tries each peer only once.
 pub fn connect_without_retries(context: Context) -> Result<Client, Failure> {
-    Ok(builder(context)?.patience(Duration::ZERO).build()?)
+    Ok(builder(context)?.retry_timeout(Duration::ZERO).build()?)
 }
 
 fn builder(context: Context) -> Result<Builder, Failure> {
@@ -64,7 +64,7 @@ fn read_certificates(paths: &str) -> Result<Vec<u8>, Failure> {
 /// Asks the peer whose API is at `url` why it is not ready, without sending the token. Returns `None` if the peer gives no reason.
 pub(crate) async fn why_not_ready(at: &Where, url: &str) -> Option<String> {
     let context = Context { api: url.to_string(), token: None, ..at.resolve().ok()? };
-    let client = builder(context).ok()?.patience(Duration::ZERO).build().ok()?;
+    let client = builder(context).ok()?.retry_timeout(Duration::ZERO).build().ok()?;
     let answer = tokio::time::timeout(READY_MAX, client.ready()).await.ok()?;
     answer.err()?.problem().map(|problem| problem.detail.clone())
 }

@@ -576,5 +576,5 @@ fn is_output_closed(error: &anyhow::Error) -> bool {
 
 /// A client for short requests to one peer.
 fn short_client(url: &str) -> anyhow::Result<Client> {
-    Ok(Client::builder().endpoint(url).patience(SHORT_TIMEOUT).build()?)
+    Ok(Client::builder().endpoint(url).retry_timeout(SHORT_TIMEOUT).build()?)
 }

@@ -72,7 +72,7 @@ impl Viewer {
     pub(super) fn new(urls: &[String], token: &str) -> anyhow::Result<Viewer> {
         let mut peers = Vec::new();
         for url in urls {
-            peers.push(Client::builder().endpoint(url).token(token).patience(TIMEOUT).build()?);
+            peers.push(Client::builder().endpoint(url).token(token).retry_timeout(TIMEOUT).build()?);
         }
         Ok(Viewer { peers, at: 0, seen: None })
     }

@@ -50,33 +50,9 @@ pub mod for_tests {
     pub mod config {
         pub use crate::config::SETTINGS;
     }
-    pub mod confine {
-        pub use rscaler_sandbox::{COMMAND, is_supported};
-    }
-    pub mod executors {
-        pub use rscaler_executors::{Dispatcher, Executor, Options, PauseExecutor, Work};
-    }
-    pub mod gateway {
-        pub use rscaler_gateway::{Gateway, Options};
-    }
-    pub mod jvm {
-        pub use rscaler_jvm::{Address, Agent, JavaChoice, Jvms, Options, Route, WORKER_COMMAND, java};
-    }
-    pub mod python {
-        pub use rscaler_sandbox::python::{home, interpreter};
-    }
     pub mod server {
         pub use crate::server::leadership::run as lead;
         pub use crate::server::session::{Options as SessionOptions, Session};
         pub use crate::telemetry::DEFAULT_FILTER;
-        pub use rscaler_lease::{Moment, lease_by};
-        pub use rscaler_metrics::Metrics;
-        pub use rscaler_scheduler::WallClock;
-    }
-    pub mod ssh {
-        pub use rscaler_ssh::{
-            Auth, CheckEnd, CheckLimits, CheckOutput, Endpoint, HostKeyPolicy, MemoryHostKeys, Options, Pool,
-            Urgency,
-        };
     }
 }

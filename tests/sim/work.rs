@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use rscaler::for_tests::executors;
 use rscaler::for_tests::server::{Session, SessionOptions, lead};
 use rscaler_command::{Ending, EndingResult};
 use rscaler_executors::{Dispatcher, Executor, PauseExecutor, Work};
@@ -64,7 +63,7 @@ pub(crate) fn start(handle: &Handle, ledger: &Arc<Ledger>) -> Stops {
     tokio::spawn(lead(handle.clone(), wall, stops.stop.clone()));
     tokio::spawn(rscaler_scheduler::planning::run(handle.clone()));
     let simulated = Arc::new(SimExecutor { peer: handle.local().0, ledger: Arc::clone(ledger) });
-    let bounds = executors::Options { tasks_max: TASKS_MAX, ..Default::default() };
+    let bounds = rscaler_executors::Options { tasks_max: TASKS_MAX, ..Default::default() };
     let metrics = Arc::new(Metrics::default());
     let dispatcher = Dispatcher::new(handle.clone(), lease, simulated, &bounds, metrics);
     tokio::spawn(dispatcher.run(stops.drain.clone(), stops.stop.clone()));

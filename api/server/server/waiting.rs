@@ -94,8 +94,11 @@ mod tests {
         let url = format!("http://{}", listener.local_addr().unwrap());
         let (why, known) = watch::channel("it is full".to_string());
         let asking = async {
-            let client =
-                rscaler_client::Client::builder().endpoint(&url).patience(Duration::ZERO).build().unwrap();
+            let client = rscaler_client::Client::builder()
+                .endpoint(&url)
+                .retry_timeout(Duration::ZERO)
+                .build()
+                .unwrap();
             let refused = client.ready().await.unwrap_err();
             let problem = refused.problem().unwrap();
             assert_eq!((problem.status, problem.code.as_str()), (503, "not_ready"));

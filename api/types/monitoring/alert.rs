@@ -10,7 +10,6 @@ use crate::{Hold, Standing, Time};
 
 /// A trigger's condition that holds for one series.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct Alert {
     /// Its trigger. The names of the built-in ones begin with `rscaler.`.
     #[schema(value_type = String)]

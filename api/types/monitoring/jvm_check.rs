@@ -5,7 +5,6 @@ use utoipa::ToSchema;
 /// The result of reading a JVM once.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct JvmTest {
     /// The name of the JVM's profile.
     #[schema(value_type = String)]

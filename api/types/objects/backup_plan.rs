@@ -12,7 +12,6 @@ const REGION: &str = "us-east-1";
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct BackupPlan {
     /// The five fields of a crontab, or a nickname such as `@daily`.
     #[schema(example = "0 3 * * *")]

@@ -10,7 +10,6 @@ use crate::{Document, FieldError, Fields, Span, Text};
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
-#[non_exhaustive]
 pub struct MachineProfile {
     /// Standby hosts, each as `HOST` or `HOST:PORT`. Each one serves in one cluster at a time.
     #[schema(example = json!(["10.0.0.21", "10.0.0.22"]))]

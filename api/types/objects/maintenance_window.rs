@@ -76,7 +76,6 @@ same_variants! {
 
 /// When a window that recurs is open now, or next.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct WindowOpening {
     /// The name of the window.
     #[schema(value_type = String)]

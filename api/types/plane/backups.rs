@@ -5,7 +5,6 @@ use crate::{DiagnosisFinding, Time};
 
 /// Whether the control plane could be restored.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct BackupStatus {
     /// When the newest good backup was made, by a plan or by hand.
     pub last: Option<Time>,
@@ -54,7 +53,6 @@ pub struct SavedRecoveryKey {
 
 /// What a backup plan has done.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct BackupPlanState {
     /// The name of the plan.
     pub name: String,
@@ -70,7 +68,6 @@ pub struct BackupPlanState {
 
 /// A backup that was stored and read back.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct MadeBackup {
     /// When it began. It has all that was acknowledged before.
     pub at: Time,
@@ -92,7 +89,6 @@ impl MadeBackup {
 /// Which keys a copy of the keyring has. The keys themselves are not sent.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct SavedKeyring {
     /// A hash of each of its newest keys, in hexadecimal.
     pub digests: Vec<String>,

@@ -6,7 +6,6 @@ use crate::{Difference, Name, Time};
 
 /// One change of one object.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct HistoryEntry {
     /// The id of its event.
     pub event: u64,
@@ -63,7 +62,6 @@ impl HistoryEntry {
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
-#[non_exhaustive]
 pub struct Undo {
     /// Undo all that one request has created, changed or deleted. This is the id of any of its events. With
     /// `version`: the change that has made it, which is needed if several objects have had the name.

@@ -7,7 +7,6 @@ use crate::{RunState, Time};
 /// An event that can explain a change in a graph. Dashboards draw it above their graphs.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct Mark {
     /// The number of its event.
     pub id: u64,
@@ -51,7 +50,6 @@ impl Mark {
 /// The type of a mark.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum MarkType {
     /// A trigger fired.
     Firing,

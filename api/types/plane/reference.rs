@@ -5,7 +5,6 @@ use crate::{Kind, Name};
 
 /// An object that uses another object.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct Reference {
     /// Its kind, such as `trigger`.
     pub kind: String,

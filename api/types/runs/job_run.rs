@@ -9,7 +9,6 @@ use crate::{Argument, Arguments, Labels, LastRun, Target, When, show_arguments};
 /// What the start of a job chooses.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
-#[non_exhaustive]
 pub struct JobRequest {
     /// Values for the parameters of the job.
     #[serde(skip_serializing_if = "Arguments::is_empty")]
@@ -57,7 +56,6 @@ impl JobRequest {
 /// The hosts to which a start has narrowed its run.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Narrowing {
     /// Names and patterns. Those that begin with `!` leave hosts out.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -77,7 +75,6 @@ impl Narrowing {
 
 /// What a job would do if it were started now.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct JobPlan {
     /// Its steps, in order.
     pub steps: Vec<PlannedStep>,
@@ -131,7 +128,6 @@ pub struct PlannedStep {
 
 /// A host that fits the target of a step, and on which the step does not run.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct LeftOutNode {
     /// The index of the step, counted from 0.
     pub step: u32,
@@ -165,7 +161,6 @@ impl From<&rscaler_model::LeftOut> for LeftOutNode {
 
 /// What a job is doing, and what it did last.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct JobState {
     /// The name of the job.
     #[schema(value_type = String)]
@@ -195,7 +190,6 @@ impl JobState {
 
 /// What has become of a request to the webhook of a job.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct WebhookAnswer {
     /// The runs that it has started.
     pub runs: Vec<u64>,

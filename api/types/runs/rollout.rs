@@ -8,7 +8,6 @@ use crate::documents::variants::same_variants;
 
 /// The batches and hosts of a run whose job has `batch` or `canary`.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct Rollout {
     /// The indexes of the steps that run in each batch. The others run once.
     pub steps: Vec<u32>,
@@ -41,7 +40,6 @@ pub struct Rollout {
 
 /// A host that the rollout has reached.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct RolloutHost {
     /// Its name.
     #[schema(value_type = String)]

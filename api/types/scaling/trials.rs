@@ -28,7 +28,6 @@ pub struct ClusterRelease {
 /// A scaling policy that is not stored yet.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct PreviewRequest {
     /// The fields of a scaling policy. The actions that it names need not exist.
     #[schema(value_type = Object)]
@@ -56,7 +55,6 @@ pub struct ScalingPreview {
 /// A request to check a machine profile.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CheckMachines {
     /// The cluster in which the machine is a host for a moment. It never gets requests there.
     #[schema(value_type = String)]

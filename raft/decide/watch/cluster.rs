@@ -93,7 +93,7 @@ impl Watch {
     fn lacks_series(&self, position: usize, held_since: Timestamp, env: &impl Environment) -> bool {
         let interval = self.plan.intervals[position];
         self.sampled_during_firing(position, held_since)
-            .any(|(id, at)| !hold::is_fresh(at, self.row.clock, interval) && env.awaits_evidence(id))
+            .any(|(id, at)| !hold::is_fresh(at, self.row.clock, interval) && env.awaits_reading(id))
     }
 
     /// The series of a condition that have had fresh samples since `held_since`, each with the time of its newest sample.
@@ -120,9 +120,8 @@ impl Watch {
         let (Phase::Firing { held_since, .. } | Phase::Recovering { held_since, .. }) = phase else {
             return false;
         };
-        let has_series = |position| {
-            self.sampled_during_firing(position, held_since).any(|(id, _)| env.awaits_evidence(id))
-        };
+        let has_series =
+            |position| self.sampled_during_firing(position, held_since).any(|(id, _)| env.awaits_reading(id));
         self.plan.aggregate != Aggregate::Count && !self.positions(condition).all(has_series)
     }
 

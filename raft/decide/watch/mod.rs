@@ -145,11 +145,11 @@ pub trait Environment {
         false
     }
     /// Whether a subject that has fired keeps firing while it has no samples.
-    fn ends_only_on_evidence(&self) -> bool {
+    fn ends_only_on_reading(&self) -> bool {
         false
     }
     /// Whether a series without a fresh sample is still expected to report, because nothing shows that it is gone.
-    fn awaits_evidence(&self, _: SeriesId) -> bool {
+    fn awaits_reading(&self, _: SeriesId) -> bool {
         false
     }
     /// The recent samples of a series with `from <= at <= to`, oldest first, as far as they are still in memory.

@@ -64,7 +64,7 @@ impl Watch {
             self.tracked.remove(&subject);
         } else {
             self.tracked.insert(subject.clone(), now);
-            let is_looked_at = matches!(subject, Subject::Cluster { .. }) && env.ends_only_on_evidence();
+            let is_looked_at = matches!(subject, Subject::Cluster { .. }) && env.ends_only_on_reading();
             self.forget_due =
                 if is_looked_at { Timestamp(i64::MIN) } else { self.forget_due.min(at + FORGET_AFTER) };
         }
@@ -93,7 +93,7 @@ impl Watch {
             if matches!(subject, Subject::Silence { .. } | Subject::Result { .. }) {
                 continue;
             }
-            if tracked.phase.is_active() && env.ends_only_on_evidence() {
+            if tracked.phase.is_active() && env.ends_only_on_reading() {
                 if let Subject::Cluster { condition } = subject {
                     // The watch is not notified when the subject's last series is gone, so it checks at every tick.
                     next = wall;

@@ -73,7 +73,7 @@ pub struct Application {
     /// The run that is installing a missed release on the machine, and the number of that release.
     pub catch_up: Option<(RunId, u64)>,
     /// Since when the policy's expression `unhealthy` has returned the machine.
-    pub ailing: Option<Timestamp>,
+    pub failing_since: Option<Timestamp>,
     /// Whether `unhealthy` has returned the machine for at least `unhealthy_for`.
     pub is_unhealthy: bool,
     /// Whether it was ever found healthy after its warm-up.

@@ -22,7 +22,7 @@ pub struct Service<'a> {
 
 impl Service<'_> {
     /// How long a node must be among the results of `unhealthy` before it leaves service.
-    pub fn patience(&self) -> Duration {
+    pub fn unhealthy_for(&self) -> Duration {
         self.unhealthy_for.unwrap_or(Duration::from_secs(60))
     }
 
@@ -65,7 +65,7 @@ impl Service<'_> {
             "/unhealthy_for",
             "this needs `unhealthy`",
         );
-        errors.duration("/unhealthy_for", self.patience(), Duration::ZERO, DAY);
+        errors.duration("/unhealthy_for", self.unhealthy_for(), Duration::ZERO, DAY);
     }
 
     pub(crate) fn check_balancers(&self, errors: &mut ValidationErrors) {

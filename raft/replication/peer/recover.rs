@@ -38,7 +38,6 @@ const SALVAGED_LOG: &str = "log.salvaged";
 
 /// Describes the entries after [`Survivor::last`] that a damaged log has lost.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct LogDamage {
     /// The number of entries that are known to be lost.
     pub entries_lost: u64,

@@ -12,7 +12,6 @@ const INCREASE_BITS_DROPPED: u32 = 28;
 
 /// The first and the last sample of a [`Rollup`]. Rollups of earlier releases have no edges.
 #[derive(Debug, Clone, Copy, PartialEq)]
-#[non_exhaustive]
 pub struct Edges {
     /// The time and the value of the first sample.
     pub first: (i64, f64),

@@ -64,7 +64,7 @@ impl State {
             state.balancing.cordons.insert(node.clone(), cordon);
             state.balancing.change_host(node, |host| host.health_gate = None);
             state.change_application(node, |application| {
-                (application.ailing, application.is_unhealthy) = (None, false)
+                (application.failing_since, application.is_unhealthy) = (None, false)
             });
         });
         if self

@@ -92,7 +92,7 @@ impl State {
                 host.health_gate = None;
             });
             state.change_application(node, |application| {
-                (application.ailing, application.is_unhealthy) = (None, false)
+                (application.failing_since, application.is_unhealthy) = (None, false)
             });
             state.balancing.quiet.insert(node.clone(), Timestamp(i64::MAX));
         });

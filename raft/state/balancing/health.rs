@@ -38,7 +38,7 @@ impl State {
 
     fn is_failing_and_not_retiring(&self, node: &Name) -> bool {
         let application = self.application(node);
-        (self.is_unhealthy(node) || application.ailing.is_some()) && !application.is_retiring
+        (self.is_unhealthy(node) || application.failing_since.is_some()) && !application.is_retiring
     }
 
     pub(crate) fn tested_nodes<'a>(&'a self, cluster: &'a Name) -> impl Iterator<Item = &'a Name> {

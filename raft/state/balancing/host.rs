@@ -67,7 +67,6 @@ pub(crate) struct Leaving {
 /// The release of one job that is installed on a host.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct HostRelease {
     /// The original run of the release, even if the node installed the release later in a catch-up run.
     pub run: RunId,

@@ -182,7 +182,7 @@ impl State {
             for node in self.nodes_of(cluster).cloned().collect::<Vec<_>>() {
                 if before.unhealthy != after.unhealthy {
                     self.change_application(&node, |application| {
-                        (application.ailing, application.is_unhealthy) = (None, false)
+                        (application.failing_since, application.is_unhealthy) = (None, false)
                     });
                     self.balancing.change_host(&node, |host| {
                         if !host.notes.is_needed {

@@ -15,7 +15,7 @@ pub(crate) fn health(row: &Host, machine: Option<&Arc<Machine>>) -> Health {
     let application = machine.map_or(row.application, |machine| machine.application);
     Health {
         health_gate: row.health_gate,
-        failing_since: application.ailing,
+        failing_since: application.failing_since,
         is_unhealthy: application.is_unhealthy,
         is_proven: application.is_proven,
         notes: row.notes,

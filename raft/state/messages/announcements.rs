@@ -46,7 +46,6 @@ pub struct Resending {
 
 /// An alert in the form in which it is sent to an Alertmanager.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct AnnouncedAlert {
     /// The alert. If it fires, it has its present value.
     pub alert: Arc<Alert>,

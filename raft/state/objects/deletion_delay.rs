@@ -18,7 +18,6 @@ const DELAY: Duration = Duration::from_secs(3600);
 /// The settings that decide what is deleted.
 #[stored(fields = 5)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct KeepLimits {
     /// The setting `keep_raw`.
     pub raw: Duration,

@@ -85,7 +85,7 @@ impl State {
     }
 
     /// Returns whether the related data of the object with this uid has expired, so that an undo to `spec` can no longer restore it.
-    pub fn has_lost_belongings(&self, name: &Name, uid: u64, spec: &Spec) -> bool {
+    pub fn has_lost_dependent_rows(&self, name: &Name, uid: u64, spec: &Spec) -> bool {
         let present = self.object(spec.kind(), name);
         present.is_none_or(|present| leaves_something(spec, &present.spec))
             && self.find_kept(name, uid, spec).is_none()

@@ -129,7 +129,7 @@ fn nothing_is_kept_for_longer_than_its_time() {
     let mut driver = released();
     let job = remove(&mut driver, &[(Kind::Job, "release")]);
     let is_lost = |driver: &Driver| {
-        driver.state.has_lost_belongings(&name("release"), job[0].1.meta.uid, &job[0].1.spec)
+        driver.state.has_lost_dependent_rows(&name("release"), job[0].1.meta.uid, &job[0].1.spec)
     };
     driver.pass(KEPT_FOR.as_millis() as i64 - 1_000);
     assert!(!is_lost(&driver));

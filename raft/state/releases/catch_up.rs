@@ -211,7 +211,7 @@ impl State {
             state.balancing.change_host(node, |host| (host.backlog, host.health_gate) = (None, health_gate));
             // Clear the health state, because it was measured with the previous version.
             state.change_application(node, |application| {
-                (application.ailing, application.is_unhealthy) = (None, false)
+                (application.failing_since, application.is_unhealthy) = (None, false)
             });
         });
     }

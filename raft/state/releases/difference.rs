@@ -79,7 +79,9 @@ pub(super) fn is_for(state: &State, release: &Release, host: &Name) -> bool {
 
 /// Whether a host proves that a release works: it has the whole release, is in service, and does not fail its health check.
 pub(super) fn works_with(state: &State, host: &Name, release: &Release) -> bool {
-    state.has_whole(host, release) && state.is_in_service(host) && state.application(host).ailing.is_none()
+    state.has_whole(host, release)
+        && state.is_in_service(host)
+        && state.application(host).failing_since.is_none()
 }
 
 /// Returns the hosts that were in the cluster when the run of a release ended, and don't have the release.

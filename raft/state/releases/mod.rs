@@ -69,7 +69,6 @@ pub(crate) struct Releases {
 /// The steps and values of a run of a job that is a release.
 #[stored(fields = 8)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Release {
     /// The position of this release among all releases of its cluster. The first has the number 1.
     pub number: u64,

@@ -50,7 +50,7 @@ impl State {
         let mut all =
             of_policy.unwrap_or(Expressions { version: (0, 0), interval: Duration::MAX, texts: Vec::new() });
         all.version = (all.version.0 + object.meta.uid, all.version.1 + object.meta.version);
-        all.interval = all.interval.min((own.patience() / 4).clamp(TEST_INTERVALS.0, TEST_INTERVALS.1));
+        all.interval = all.interval.min((own.unhealthy_for() / 4).clamp(TEST_INTERVALS.0, TEST_INTERVALS.1));
         all.texts.push((Purpose::Unhealthy, test.to_string()));
         Some(all)
     }

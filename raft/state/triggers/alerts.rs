@@ -9,7 +9,6 @@ use rscaler_model::{ALERT_NAME, Alert, Kind, Name, Phase, SeriesId, SeriesKey, S
 
 /// An alert that is pending or fires.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct ActiveAlert {
     /// Identifies the alert within its trigger.
     pub subject: Subject,

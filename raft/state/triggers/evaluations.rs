@@ -26,7 +26,6 @@ const AHEAD_MAX: Duration = Duration::from_secs(10);
 /// The last evaluation of a rule that reported a change.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct RuleProgress {
     /// The uid and the version of the rule.
     pub version: (u64, u64),

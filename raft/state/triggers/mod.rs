@@ -156,11 +156,11 @@ impl Environment for WatchEnvironment<'_> {
         counter.zip(node).is_some_and(|(counter, node)| counter.is_read_on(node))
     }
 
-    fn awaits_evidence(&self, series: SeriesId) -> bool {
-        versioned::awaits_evidence(self.state, series)
+    fn awaits_reading(&self, series: SeriesId) -> bool {
+        versioned::awaits_reading(self.state, series)
     }
 
-    fn ends_only_on_evidence(&self) -> bool {
+    fn ends_only_on_reading(&self) -> bool {
         self.state.has_incidents()
     }
 

@@ -16,7 +16,7 @@ use rscaler_model::{
 };
 
 crate::versioned_rules! {
-    fn awaits_evidence(state: &State, series: SeriesId) -> bool
+    fn awaits_reading(state: &State, series: SeriesId) -> bool
         = |state, series| why_missing(state, series) != Missing::Ended;
     fn watches_the_same(state: &State, one: &Trigger, other: &Trigger) -> bool = super::watches_the_same;
     fn ends_old_series(state: &State, before: &CounterSource, after: &CounterSource) -> bool

@@ -309,7 +309,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let client =
-            rscaler_client::Client::builder().endpoint(&url).patience(Duration::ZERO).build().unwrap();
+            rscaler_client::Client::builder().endpoint(&url).retry_timeout(Duration::ZERO).build().unwrap();
         let until_it_answers = async { client.ready().await.unwrap_err() };
         let status = watch::Sender::new(OPENING.to_string());
         let seen = tokio::time::timeout(

@@ -6,7 +6,6 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use rscaler::for_tests::confine;
 use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
 use serde_json::{Value, json};
 
@@ -22,7 +21,7 @@ use rscaler_test_support::wait::until;
 /// Runs a script in the same way as a peer runs its programs.
 fn confined(options: &[&str], script: &str) -> Output {
     let printed = Command::new(binary())
-        .arg(confine::COMMAND)
+        .arg(rscaler_sandbox::COMMAND)
         .args(options)
         .args(["--", "/bin/sh", "-c", script])
         .output()
@@ -38,7 +37,7 @@ fn open_to_all(path: &Path, mode: u32) {
 #[test]
 #[ignore = "slow, needs venv, clients, sudo"]
 fn a_confined_program_reaches_what_it_was_given_and_no_more() {
-    assert!(confine::is_supported(), "the tests need a kernel with Landlock");
+    assert!(rscaler_sandbox::is_supported(), "the tests need a kernel with Landlock");
     let dir = tempfile::tempdir().unwrap();
     open_to_all(dir.path(), 0o755);
     for name in ["given", "own", "others"] {
@@ -127,7 +126,15 @@ fn a_peer_without_root_has_namespaces_too() {
     }
     let script =
         "id -un; echo /proc/[0-9]*; grep CapEff /proc/self/status; test ! -e /var/lib; touch /tmp/a ~/b";
-    command.args([confine::COMMAND, "--level=Namespaces", "--offline", "--", "/bin/sh", "-c", script]);
+    command.args([
+        rscaler_sandbox::COMMAND,
+        "--level=Namespaces",
+        "--offline",
+        "--",
+        "/bin/sh",
+        "-c",
+        script,
+    ]);
     let printed = command.env("_RJEM_MALLOC_CONF", "background_thread:false").output().unwrap();
     assert!(printed.status.success(), "{printed:?}");
     assert_eq!(
@@ -147,7 +154,7 @@ fn a_script_has_its_own_tmp_and_home_and_ends_at_its_limits() {
         let run = |script: &str| {
             let mut command = Command::new(binary());
             command.args([
-                confine::COMMAND,
+                rscaler_sandbox::COMMAND,
                 "--level",
                 level,
                 "--memory=100000000",

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use rscaler::for_tests::python;
+use rscaler_sandbox::python;
 use serde_json::json;
 
 use crate::first_path::nodes;

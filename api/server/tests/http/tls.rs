@@ -28,7 +28,7 @@ fn own() -> Certificate {
 fn client(address: std::net::SocketAddr, trust: Trust) -> Client {
     let timeout = std::time::Duration::from_millis(300);
     let builder = Client::builder().endpoint(format!("https://{address}")).token(ADMIN);
-    builder.trust(trust).patience(timeout).build().unwrap()
+    builder.trust(trust).retry_timeout(timeout).build().unwrap()
 }
 
 #[tokio::test]
@@ -115,9 +115,9 @@ async fn a_wrong_certificate_is_reported_at_once() {
         let (address, _shutdown) = secure(&fixture, &certificate).await;
         let authority = if wrong_authority { other.clone() } else { authority };
         let endpoint = format!("https://{address}");
-        // Waiting does not help here, so even a client with much patience must fail at once.
+        // Waiting does not help here, so even a client with a long retry timeout must fail at once.
         let builder = Client::builder().endpoint(endpoint).token(ADMIN).trust(Trust::Authority(authority));
-        let client = builder.patience(std::time::Duration::from_secs(600)).build().unwrap();
+        let client = builder.retry_timeout(std::time::Duration::from_secs(600)).build().unwrap();
         let error = tokio::time::timeout(crate::support::TIMEOUT, client.whoami()).await.expect("at once");
         let error = error.unwrap_err();
         assert!(matches!(error, Error::Untrusted(_)) && error.to_string().contains(says), "{error}");

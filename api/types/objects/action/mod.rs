@@ -195,8 +195,8 @@ impl From<&rscaler_model::ActionKind> for ActionKind {
             rscaler_model::ActionKind::Email(action) => ActionKind::Email(action.into()),
             rscaler_model::ActionKind::InProject(action) => (&**action).into(),
             rscaler_model::ActionKind::SyncProject(action) => ActionKind::SyncProject(action.into()),
-            // These two kinds occur only inside steps, whose documents have other fields for them. Programs that were
-            // written for earlier releases get the most similar kind.
+            // These two kinds occur only inside steps, whose documents have other fields for them. This
+            // conversion can't fail, so it returns the most similar kind.
             rscaler_model::ActionKind::Verify(verify) => {
                 ActionKind::Pause(PauseAction { time: verify.hold.into() })
             }

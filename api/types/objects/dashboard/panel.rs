@@ -111,7 +111,6 @@ pub enum Stacking {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 #[allow(missing_docs, reason = "the type describes them")]
-#[non_exhaustive]
 pub enum DrawStyle {
     Lines,
     Bars,
@@ -123,7 +122,6 @@ pub enum DrawStyle {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 #[allow(missing_docs, reason = "the type describes them")]
-#[non_exhaustive]
 pub enum LegendContent {
     Hidden,
     NonZero,

@@ -16,7 +16,6 @@ use crate::{
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Job {
     /// The cluster that the targets `cluster` and `last-node` refer to. Empty: it is chosen at each start.
     #[schema(value_type = Option<String>)]

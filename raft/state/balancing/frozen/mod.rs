@@ -51,7 +51,7 @@ impl State {
     fn old_awaits_health(&self, node: &Name) -> bool {
         let application = self.application(node);
         self.balancing.host(node).health_gate.is_some()
-            || application.ailing.is_some()
+            || application.failing_since.is_some()
             || self.is_silent(node)
             || self.machine(node).is_some() && !application.is_proven
     }

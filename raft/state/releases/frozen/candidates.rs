@@ -145,7 +145,7 @@ impl State {
         let works_with_it = |node: &Name| {
             self.has_whole(node, &candidate.release)
                 && self.is_in_service(node)
-                && self.application(node).ailing.is_none()
+                && self.application(node).failing_since.is_none()
         };
         if candidate.missed.iter().all(|(node, is_excused)| *is_excused || self.is_out(node))
             && self.nodes_of(cluster).any(works_with_it)

@@ -21,7 +21,6 @@ use rscaler_model::{
 };
 
 /// What a step would do if its job were started now.
-#[non_exhaustive]
 pub struct StepPreview {
     /// The step, as a run would get it.
     pub step: RunStep,

@@ -33,7 +33,7 @@ impl State {
         let starts_anew =
             self.is_all_unhealthy(cluster) && nodes.iter().any(|(_, it)| matches!(it, Health::Good(_)));
         let warm_up = self.policy_of(cluster).map_or(Duration::ZERO, |(_, policy)| policy.warm_up);
-        let patience = self.service_of(cluster).patience();
+        let unhealthy_for = self.service_of(cluster).unhealthy_for();
         let acts = self.acts_on_health(cluster);
         // If none answers, it is probably the control plane that is cut off.
         let has_witness =
@@ -41,39 +41,39 @@ impl State {
         for (node, health) in nodes {
             // A new machine may fail while it warms up.
             if self.machine(&node).is_none_or(|machine| now.since(machine.since) >= warm_up) {
-                self.count_ailing(cluster, &node, health, (patience, starts_anew));
+                self.track_failing(cluster, &node, health, (unhealthy_for, starts_anew));
             }
             if acts {
                 // Without any series, no reading could bring it back.
                 let is_lost = has_witness
                     && readings.data_status(Purpose::Unhealthy, Some(&node)).is_some()
-                    && self.silence_of(&node).is_some_and(|long| long >= patience);
-                self.settle_health_gate(&node, health, is_lost, warm_up.max(patience));
+                    && self.silence_of(&node).is_some_and(|long| long >= unhealthy_for);
+                self.settle_health_gate(&node, health, is_lost, warm_up.max(unhealthy_for));
             }
         }
     }
 
     /// Notes for how long a node has been among the results of `unhealthy`.
-    fn count_ailing(
+    fn track_failing(
         &mut self,
         cluster: &Name,
         node: &Name,
         health: Health,
-        (patience, starts_anew): (Duration, bool),
+        (unhealthy_for, starts_anew): (Duration, bool),
     ) {
         let now = self.globals.clock.wall;
         let made_by = self.machine(node).map(|machine| machine.made_by);
         let before = self.application(node);
-        let ailing = match health {
+        let failing_since = match health {
             Health::Bad if starts_anew => Some(now),
-            Health::Bad => Some(before.ailing.unwrap_or(now)),
+            Health::Bad => Some(before.failing_since.unwrap_or(now)),
             Health::Good(_) => None,
             Health::Unknown => return,
         };
-        let is_unhealthy = ailing.is_some_and(|since| now.since(since) >= patience);
-        let is_proven = made_by.is_some() && (before.is_proven || ailing.is_none());
+        let is_unhealthy = failing_since.is_some_and(|since| now.since(since) >= unhealthy_for);
+        let is_proven = made_by.is_some() && (before.is_proven || failing_since.is_none());
         self.change_application(node, |it| {
-            (it.ailing, it.is_unhealthy, it.is_proven) = (ailing, is_unhealthy, is_proven)
+            (it.failing_since, it.is_unhealthy, it.is_proven) = (failing_since, is_unhealthy, is_proven)
         });
         if is_proven && !before.is_proven {
             self.reset_launch_backoff(cluster);
@@ -84,7 +84,7 @@ impl State {
                 ScalingFailure { run: made_by, reason: format!("`{node}` was never healthy") },
             );
         }
-        if is_unhealthy != before.is_unhealthy && (is_unhealthy || ailing.is_none()) {
+        if is_unhealthy != before.is_unhealthy && (is_unhealthy || failing_since.is_none()) {
             let is_own = self.own_service_of(cluster).unhealthy.is_some();
             let cause = if is_own { FactCause::ClusterExpression } else { FactCause::PolicyExpression };
             let fact = if is_unhealthy {
@@ -110,7 +110,7 @@ impl State {
                 Some((HealthGate::Silent, now))
             }
             (Some((HealthGate::New, since)), Health::Unknown)
-                if now.since(since) >= trial && application.ailing.is_none() =>
+                if now.since(since) >= trial && application.failing_since.is_none() =>
             {
                 None
             }

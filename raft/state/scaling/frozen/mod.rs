@@ -90,7 +90,7 @@ impl State {
     /// Whether the test of health has not shown yet that a machine works, or shows that it does not.
     fn is_in_doubt(&self, cluster: &Name, node: &Name) -> bool {
         let application = self.application(node);
-        self.checks_health(cluster) && (!application.is_proven || application.ailing.is_some())
+        self.checks_health(cluster) && (!application.is_proven || application.failing_since.is_some())
     }
 
     /// The node of a cluster that leaves next. Machines that fail come first. Those that are being replaced leave anyway.

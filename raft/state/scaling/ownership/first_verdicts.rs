@@ -33,7 +33,7 @@ pub(super) fn are_pending(state: &State, cluster: &Name, known_at: Timestamp) ->
     if waited < FIRST_READINGS_MAX && state.nodes_of(cluster).any(|host| is_untried(state, host, since)) {
         return true;
     }
-    waited < state.service_of(cluster).patience() * 3 && !do_members_pass(state, cluster, known_at)
+    waited < state.service_of(cluster).unhealthy_for() * 3 && !do_members_pass(state, cluster, known_at)
 }
 
 fn is_untried(state: &State, host: &Name, created_by: Timestamp) -> bool {
@@ -43,7 +43,7 @@ fn is_untried(state: &State, host: &Name, created_by: Timestamp) -> bool {
 
 pub(super) fn do_members_pass(state: &State, cluster: &Name, known_at: Timestamp) -> bool {
     // Ignore early evaluations of the health check, because they may have run before the hosts were first read.
-    let not_before = known_at.max(state.resumed_at()) + state.service_of(cluster).patience() / 2;
+    let not_before = known_at.max(state.resumed_at()) + state.service_of(cluster).unhealthy_for() / 2;
     let readings = state.fresh_readings(cluster).filter(|readings| readings.at >= not_before);
     let Some(Ok(named)) = readings.and_then(|readings| readings.results.get(&Purpose::Unhealthy)) else {
         return false;

@@ -147,7 +147,7 @@ fn health_check(state: &State, cluster: &Name, readings: Option<&PolicyReadings>
     Some(HealthCheck {
         is_own: state.own_service_of(cluster).unhealthy.is_some(),
         is_enforced: state.acts_on_health(cluster),
-        unhealthy_for: service.patience(),
+        unhealthy_for: service.unhealthy_for(),
         warm_up: state.policy_of(cluster).map_or(Duration::ZERO, |(_, policy)| policy.warm_up),
         evaluated_at: evaluated.map(|readings| readings.at),
     })

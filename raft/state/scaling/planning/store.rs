@@ -62,7 +62,7 @@ fn set_health(state: &mut State, host: &Name, health: &Health) {
         return;
     }
     state.change_application(host, |application| {
-        application.ailing = health.failing_since;
+        application.failing_since = health.failing_since;
         application.is_unhealthy = health.is_unhealthy;
         application.is_proven = health.is_proven;
     });

@@ -34,7 +34,7 @@ const BEFORE_PLANS: Rules = Rules {
 
 /// An alert ends when its samples stop. Repairs on one node don't wait for each other, and each late run starts the cooldown again.
 const BEFORE_INCIDENTS: Rules = Rules {
-    awaits_evidence: |_, _| false,
+    awaits_reading: |_, _| false,
     unmeasured_since: |_, _, _| None,
     abandoned_series: |_, _, _| Vec::new(),
     words_of_plugins: |_, _, _| String::new(),

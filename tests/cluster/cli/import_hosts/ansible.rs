@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
-use rscaler::for_tests::python;
+use rscaler_sandbox::python;
 use serde_json::{Value, json};
 
 use super::Home;

@@ -36,7 +36,7 @@ fn loss_of(
     returning: &BTreeSet<(Kind, &Name)>,
 ) -> Option<(Kind, Name, String)> {
     let (name, spec) = put(change)?;
-    let loss = if state.has_lost_belongings(name, uid?, spec) {
+    let loss = if state.has_lost_dependent_rows(name, uid?, spec) {
         too_late(state, name, spec)?
     } else {
         match spec {

@@ -55,7 +55,7 @@ async fn a_request_is_repeated_if_a_peer_drops_it_after_a_long_stall() {
     let timeout = Duration::from_millis(300);
     let door = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = fixture.url().replace(&fixture.address.to_string(), &door.local_addr().unwrap().to_string());
-    let client = Client::builder().endpoint(url).token(ADMIN).patience(timeout).build().unwrap();
+    let client = Client::builder().endpoint(url).token(ADMIN).retry_timeout(timeout).build().unwrap();
     let peer = async {
         let waiting = door.accept().await.unwrap();
         // The stall itself.
@@ -105,8 +105,12 @@ async fn what_a_peer_did_before_it_went_is_not_done_again_by_the_next() {
 async fn if_no_peer_answers_the_error_lists_all_that_were_tried() {
     let one = nobody().await;
     let two = nobody().await;
-    let client =
-        Client::builder().endpoint(&one).endpoint(&two).patience(Duration::from_millis(100)).build().unwrap();
+    let client = Client::builder()
+        .endpoint(&one)
+        .endpoint(&two)
+        .retry_timeout(Duration::from_millis(100))
+        .build()
+        .unwrap();
     let error = client.whoami().await.unwrap_err();
     assert!(error.is_no_answer());
     let text = error.to_string();
@@ -124,7 +128,7 @@ async fn another_program_at_the_address_is_reported() {
         let _ = stream.read(&mut head).await;
         stream.write_all(b"HTTP/1.1 418 Teapot\r\ncontent-length: 3\r\n\r\ntea").await.unwrap();
     });
-    let client = Client::builder().endpoint(url).patience(Duration::from_millis(100)).build().unwrap();
+    let client = Client::builder().endpoint(url).retry_timeout(Duration::from_millis(100)).build().unwrap();
     let error = client.whoami().await.unwrap_err();
     assert!(matches!(error, Error::Unexpected { .. }), "{error:?}");
     assert!(error.to_string().contains("does not answer like an rscaler peer"), "{error}");

@@ -66,10 +66,10 @@ fn response(status: u16, body: &str) -> Vec<u8> {
         .into_bytes()
 }
 
-/// Without patience, so it makes only the tries that every proxy gets.
+/// Its retry timeout is zero, so it makes only the tries that every proxy gets.
 async fn client(fixture: &Fixture, faults: Vec<Fault>) -> Client {
     let url = proxy(fixture.address, faults).await;
-    Client::builder().endpoint(url).token(ADMIN).patience(Duration::ZERO).build().unwrap()
+    Client::builder().endpoint(url).token(ADMIN).retry_timeout(Duration::ZERO).build().unwrap()
 }
 
 fn empty(status: u16) -> Fault {

@@ -54,7 +54,7 @@ pub struct WalConfig {
     /// The size of the entries kept in memory, in bytes. The entries of the open file are kept in addition.
     pub cache_bytes_max: usize,
     /// If a sync takes longer than this, the disk counts as failed.
-    pub flush_patience: Duration,
+    pub flush_timeout: Duration,
 }
 
 impl WalConfig {
@@ -64,7 +64,7 @@ impl WalConfig {
             dir: dir.into(),
             chunk_bytes_max: 4 << 20,
             cache_bytes_max: 4 << 20,
-            flush_patience: Duration::from_secs(30),
+            flush_timeout: Duration::from_secs(30),
         }
     }
 }
@@ -173,7 +173,7 @@ impl Wal {
         }
         let shared = Arc::new(Shared {
             log: RwLock::new(log),
-            scheduler: FlushScheduler::new(config.flush_patience, fatal.clone()),
+            scheduler: FlushScheduler::new(config.flush_timeout, fatal.clone()),
             fatal,
         });
         let flusher = flusher::spawn(Arc::clone(&shared))?;
