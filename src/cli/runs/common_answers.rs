@@ -62,8 +62,8 @@ mod tests {
         let question =
             json!({"number": 1, "text": "Which version?", "default": null, "secret": false, "until": now});
         serde_json::from_value(json!({
-            "id": id, "run": 1, "step": 0, "type": "fabric", "summary": "", "state": "running", "attempt": 1,
-            "cancel_requested": false, "question": question, "history": [], "created": now,
+            "id": id, "run": 1, "step": 0, "type": "fabric", "title": "", "summary": "", "state": "running", "attempt": 1,
+            "cancel_requested": false, "awaiting_input": true, "question": question, "history": [], "created": now,
             "output": {"kept": 0, "cut": 0, "missed": 0},
         }))
         .unwrap()

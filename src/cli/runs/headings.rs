@@ -93,7 +93,7 @@ pub(super) mod tests {
     /// A failed rollout, whose steps are a migration, an installation and a rollback.
     pub(in crate::runs) fn rollout() -> Run {
         let step = |when| {
-            json!({"type": "command", "summary": "", "on_failure": "stop", "when": when, "state": "succeeded", "tasks": [],
+            json!({"type": "command", "title": "", "summary": "", "on_failure": "stop", "when": when, "state": "succeeded", "tasks": [],
                    "ended": 0, "failed": 0, "not_begun": 0})
         };
         let host = |node, batch, state, failed| json!({"node": node, "batch": batch, "state": state, "failed": failed});
@@ -115,8 +115,8 @@ pub(super) mod tests {
         let at = "2026-01-01T00:00:00Z";
         let summary = ["migrate", "install", "undo"][step as usize];
         serde_json::from_value(json!({
-            "id": id, "run": 1, "step": step, "node": node, "type": "command", "summary": summary, "state": "succeeded", "attempt": 1,
-            "cancel_requested": false, "history": [], "created": at, "started": at, "finished": at,
+            "id": id, "run": 1, "step": step, "node": node, "type": "command", "title": summary, "summary": summary, "state": "succeeded",
+            "attempt": 1, "cancel_requested": false, "awaiting_input": false, "history": [], "created": at, "started": at, "finished": at,
             "output": {"kept": 0, "cut": 0, "missed": 0},
         }))
         .unwrap()

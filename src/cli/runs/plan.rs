@@ -105,7 +105,8 @@ mod tests {
     #[test]
     fn a_rollout_names_its_hosts_once_and_says_which_steps_run_once() {
         let step = |action: Option<&str>, summary, nodes: &[&str]| {
-            json!({"action": action, "summary": summary, "script_chooses": false, "count": nodes.len(), "nodes": nodes,
+            json!({"action": action, "title": action.unwrap_or(summary), "summary": summary, "script_chooses": false,
+                   "count": nodes.len(), "nodes": nodes,
                    "left_out": [], "with": {}, "when": "succeeded", "approve": false, "skipped": false})
         };
         let mut reboot = step(None, "reboot", &["a", "b", "c"]);

@@ -1,5 +1,5 @@
 //! Plans how a machine joins its load balancers at its launch, or leaves them at its removal. The run of that launch or removal executes
-//! these rounds, and not the leader, because a leader of version 0.3.0 handles only machines in service.
+//! these rounds. The leader handles only machines in service.
 
 use rscaler_command::Attachment;
 use rscaler_model::target_groups::Withdrawals;
