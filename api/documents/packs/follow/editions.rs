@@ -13,6 +13,7 @@ pub(super) const RECORDED: &[(&str, &str)] = &[
     ("0.2.0", include_str!("0.2.0.jsonl")),
     ("0.3.0", include_str!("0.3.0.jsonl")),
     ("0.4.0", include_str!("0.4.0.jsonl")),
+    ("0.5.0", include_str!("0.5.0.jsonl")),
 ];
 
 /// All editions: those of earlier releases, followed by that of this release.
