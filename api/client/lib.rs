@@ -377,7 +377,6 @@ pub(crate) struct Answer {
 /// An answer whose body has been read.
 pub(crate) struct FullResponse {
     endpoint: String,
-    pub(crate) status: StatusCode,
     pub(crate) warnings: Vec<String>,
     pub(crate) body: Vec<u8>,
 }
@@ -565,10 +564,9 @@ impl Client {
             loop {
                 let Answer { response, from } = self.send(call.clone()).await?;
                 let endpoint = without_password(&self.endpoints[from]);
-                let status = response.status();
                 let warnings = warnings(&response);
                 match read_bytes(response).await {
-                    Ok(body) => return Ok(FullResponse { endpoint, status, warnings, body }),
+                    Ok(body) => return Ok(FullResponse { endpoint, warnings, body }),
                     // Don't try another peer, because its answer would be just as large.
                     Err(BodyError::TooLarge) => {
                         let why = format!("its answer has more than {} MiB", ANSWER_BYTES_MAX >> 20);

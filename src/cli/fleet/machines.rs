@@ -57,10 +57,7 @@ pub(crate) async fn machines(client: &Client, format: Format, command: MachinesC
             check(client, format, profile, cluster, ssh_profile).await
         }
         MachinesCommand::Reclaim { forget, dry_run, yes } => {
-            let mut request = Reclaim::default();
-            request.forget = forget;
-            request.dry_run = dry_run;
-            reclaim(client, format, &request, yes).await
+            reclaim(client, format, &Reclaim { forget, dry_run }, yes).await
         }
     }
 }
@@ -124,8 +121,7 @@ fn lacking_in<'a>(answer: &'a Reclaimed, other: &'a Reclaimed) -> impl Iterator<
 /// Warns if a restored control plane has machines to reclaim. If the request fails, nothing is reported, because `doctor` lists these
 /// machines too.
 pub async fn warn_of_disowned_machines(client: &Client) {
-    let mut trial = Reclaim::default();
-    trial.dry_run = true;
+    let trial = Reclaim { dry_run: true, ..Reclaim::default() };
     let count = client.reclaim_machines(&trial).await.map_or(0, |plan| plan.machines.len());
     if count > 0 {
         let machines = if count == 1 { "1 machine".to_string() } else { format!("{count} machines") };

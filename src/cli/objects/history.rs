@@ -80,9 +80,7 @@ pub(crate) async fn history(client: &Client, format: Format, args: HistoryArgs) 
 }
 
 pub(crate) async fn undo(client: &Client, format: Format, args: UndoArgs) -> Done {
-    let mut undo = Undo::default();
-    undo.version = args.to;
-    undo.change = args.change;
+    let mut undo = Undo { version: args.to, change: args.change, ..Undo::default() };
     let Some(subject) = &args.kind else {
         if undo.change.is_none() {
             undo.change = Some(last_own_change(client).await?);

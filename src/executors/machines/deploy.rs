@@ -64,11 +64,10 @@ impl MachineExecutor {
                 Ok(Start::Running(hostname, port)) => {
                     self.until_ready(&job, &instance, hostname, port, work).await
                 }
-                Ok(Start::NoCapacity(why)) if job.keeps_facts => {
+                Ok(Start::NoCapacity(why)) => {
                     missed = Some((OrderMiss::Capacity, format!("{instance} has got no capacity: {why}")));
                     continue;
                 }
-                Ok(Start::NoCapacity(why)) => Err(anyhow!(why)),
                 Err(error) => Err(error),
             };
             break (instance, ready);
@@ -202,9 +201,7 @@ impl MachineExecutor {
             .await?;
         // Store the load balancers before registering, so that the machine is later removed from each, even if this peer dies or the
         // profile changes.
-        if job.keeps_facts {
-            report(work, MachineReport::Registering(wanted.clone())).await?;
-        }
+        report(work, MachineReport::Registering(wanted.clone())).await?;
         balancers::join(&job, instance, &wanted, work).await?;
         reached(work, MachineStage::InService).await?;
         Ok(job.node.clone())

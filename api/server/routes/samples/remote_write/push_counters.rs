@@ -73,7 +73,7 @@ pub(super) fn check(
 
 /// The name of the `push` counter that stands for a metric. Names of counters have neither capitals nor colons.
 fn counter_name(metric: &str) -> Option<Name> {
-    Name::new(metric.to_ascii_lowercase().replace(':', ".")).ok()
+    Name::new(&metric.to_ascii_lowercase().replace(':', ".")).ok()
 }
 
 /// The name or hostname of the machine that a series comes from. Telegraf and Vector name it in `host`.
