@@ -84,6 +84,9 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use std::process::Command;
 
+    use base64::Engine as _;
+    use base64::engine::general_purpose::STANDARD;
+
     use super::*;
 
     #[test]
@@ -127,6 +130,17 @@ mod tests {
         assert_eq!(key.decrypt(&file).unwrap(), b"hush");
         assert_eq!(RecoveryKey::generate().decrypt(&file), Err("it was encrypted for another key"));
         assert_eq!(key.decrypt(&file[..file.len() - 1]), Err("it is damaged"));
+    }
+
+    #[test]
+    fn a_keyring_from_a_backup_of_0_5_0_opens() {
+        let key = "AGE-SECRET-KEY-1K2C3FZ0KRXEHAT7F0V8TK28SSWG67YHYUTDK3AVXESQZK7KH8JYSRXLX5A";
+        let file = "YWdlLWVuY3J5cHRpb24ub3JnL3YxCi0+IFgyNTUxOSBUa3VGZjU1eW1ha0lIN2tIOHE5cHc4S21XY3hOdDJK\
+            UnVJRkdaaE1VV0RJCjZLRVZKMGU5N0EwOXNsZXNCVCtxaVgwYldUMmVjbStMbWE2RTQvV0dYSjgKLS0tIGtG\
+            ekR1RFBuWVplWVpCRGNXQnNsTWJNUzhjdWU5bTMyVkF3U0dKdUxIclkKgqUoRzyLggjVSJ7NchMOMnIxiCMg\
+            EoUq4B6DYwbe1KaO8a1wD0e2lbCco1kc0skJ+nR1Z/N2Uhy78bwj9QJT1858jJqm2qkm2vyabC3wzrrUHYPf";
+        let plain = key.parse::<RecoveryKey>().unwrap().decrypt(&STANDARD.decode(file).unwrap()).unwrap();
+        assert!(rscaler_replication::peer::read_keyring(&plain).is_ok());
     }
 
     #[test]
