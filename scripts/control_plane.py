@@ -78,6 +78,8 @@ def sshd(directory: Path, *addresses: str) -> Iterator[None]:
         "KbdInteractiveAuthentication=no",
         "StrictModes=no",
         "PidFile=none",
+        # The start-up files of this user's shell may take seconds for each login.
+        f"SetEnv=HOME={directory}",
     ]
     command = [program, "-D", "-f", os.devnull, "-E", f"{directory}/sshd.log"]
     with subprocess.Popen(command + [f"-o{option}" for option in options]) as process:
