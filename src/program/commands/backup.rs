@@ -367,8 +367,7 @@ pub(crate) async fn resume(at: &Where) -> Done {
 }
 
 async fn resume_clusters(client: &Client) -> Done {
-    let mut trial = rscaler_types::Reclaim::default();
-    trial.dry_run = true;
+    let trial = rscaler_types::Reclaim { dry_run: true, ..Default::default() };
     let waiting = match client.reclaim_machines(&trial).await {
         Ok(answer) => answer.unconfirmed_clusters,
         Err(error) => {

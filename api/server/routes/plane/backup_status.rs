@@ -10,31 +10,31 @@ use super::public_key::PublicKey;
 
 pub(super) fn of(state: &State) -> BackupStatus {
     let observed = rscaler_observe::issues::backups::observe(state);
-    let mut status = BackupStatus::default();
-    status.last = observed.last.map(Into::into);
-    status.paused = observed.is_paused;
-    status.plans = observed.plans.iter().map(|plan| of_plan(state, plan)).collect();
-    status.problems = backups::find(&observed, state.clock().wall).iter().map(finding).collect();
-    status.needs_key = backups::missing_key(&observed).is_some();
-    status.recovery_key = state.recovery_key().map(|key| RecoveryKeyState {
-        public_key: PublicKey(key.public).to_string(),
-        created: key.created.into(),
-        confirmed: key.is_confirmed,
-    });
-    status
+    BackupStatus {
+        last: observed.last.map(Into::into),
+        paused: observed.is_paused,
+        plans: observed.plans.iter().map(|plan| of_plan(state, plan)).collect(),
+        problems: backups::find(&observed, state.clock().wall).iter().map(finding).collect(),
+        needs_key: backups::missing_key(&observed).is_some(),
+        recovery_key: state.recovery_key().map(|key| RecoveryKeyState {
+            public_key: PublicKey(key.public).to_string(),
+            created: key.created.into(),
+            confirmed: key.is_confirmed,
+        }),
+    }
 }
 
 fn of_plan(state: &State, plan: &BackupPlan) -> BackupPlanState {
     let progress = state.backup_progress(&plan.name);
-    let mut shown = BackupPlanState::default();
-    shown.name = plan.name.to_string();
-    shown.last = progress.last.map(|GoodBackup { at, peer, stored }| {
-        MadeBackup::new(at.into(), peer, stored.location, stored.bytes)
-    });
-    shown.failure.clone_from(&plan.failure);
-    shown.running = progress.begun.is_some();
-    shown.next = plan.due().map(Into::into);
-    shown
+    BackupPlanState {
+        name: plan.name.to_string(),
+        last: progress.last.map(|GoodBackup { at, peer, stored }| {
+            MadeBackup::new(at.into(), peer, stored.location, stored.bytes)
+        }),
+        failure: plan.failure.clone(),
+        running: progress.begun.is_some(),
+        next: plan.due().map(Into::into),
+    }
 }
 
 fn finding(issue: &Issue) -> DiagnosisFinding {
