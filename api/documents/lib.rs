@@ -63,6 +63,9 @@ impl From<Error> for Problem {
 /// # Errors
 /// The first mistake. The work until then is in proportion to the text that was read.
 pub fn parse(text: &str) -> Result<Vec<Node>, Error> {
+    // YAML allows a byte order mark before each document, where `cat` leaves it. libyaml does not.
+    let joined = text.contains("\n\u{feff}").then(|| text.replace("\n\u{feff}", "\n"));
+    let text = joined.as_deref().unwrap_or(text);
     // Try the JSON parser first, because some JSON is not valid YAML: several objects in a row, and some characters in strings.
     if text.trim_start().starts_with(['{', '['])
         && let Ok(events) = json::Events::new(text)

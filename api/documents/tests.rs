@@ -156,6 +156,12 @@ fn files_are_read_as_editors_save_them() {
 }
 
 #[test]
+fn each_document_may_begin_with_a_byte_order_mark() {
+    let joined = "\u{feff}---\na: b\n\u{feff}---\nc: d";
+    assert_eq!(read(joined).unwrap(), [json!({"a": "b"}), json!({"c": "d"})]);
+}
+
+#[test]
 fn mistakes_are_reported_with_their_line_and_what_would_be_right() {
     let mistakes: [(&[u8], &str); 12] = [
         (b"a: b\nc: A\xf1o", "line 2 is in another encoding: save the file as UTF-8"),

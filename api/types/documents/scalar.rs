@@ -22,7 +22,10 @@ pub struct Span(pub Duration);
 
 /// The text is not a valid duration.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("`{0}` is not a duration: write it with units, such as \"90s\", \"5m\", \"1h30m\" or \"7d\"")]
+#[error(
+    "`{0}` is not a duration: write it with units, such as \"90s\", \"5m\", \"1h30m\" or \"7d\". Units are in lower case. Only \
+     the last one may have a fraction, such as \"0.5h\", and not if it is days or weeks"
+)]
 pub struct InvalidSpan(String);
 
 /// The units in which a duration is shown, with their lengths in ms.
@@ -439,6 +442,11 @@ mod tests {
             assert!(bad.parse::<Span>().is_err(), "{bad}");
         }
         assert!("5w5w".parse::<Span>().is_err());
+        for (bad, rule) in
+            [("1H", "lower case"), ("1.5d", "days"), (".5s", "0.5h"), ("1.5h30m", "the last one")]
+        {
+            assert!(bad.parse::<Span>().unwrap_err().to_string().contains(rule), "{bad}");
+        }
     }
 
     #[test]
