@@ -18,10 +18,10 @@ use crate::routes::reply;
 use crate::routes::resources::job_warnings::unstopped_batches;
 use rscaler_access::Access;
 use rscaler_access::caller::Caller;
-use rscaler_types::Problem;
 use rscaler_types::{
     FieldError, Percent, RunRequest, RunStarted, Selected, Span, TestAction, Text, read_order,
 };
+use rscaler_types::{Problem, old_wording};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let describe = "Give `command`, `action`, `invoke` or `script`. A `command` that uses `{secret: NAME}` needs the right `secrets`, because a \
@@ -227,7 +227,10 @@ fn check_nodes_exist(state: &State, named: &[Name]) -> Result<(), Problem> {
 /// The hosts that a selector chooses and the caller may see. It is an error if there are none.
 fn select_nodes(state: &State, caller: &Caller, selector: &NodeSelector) -> Result<Vec<Name>, Problem> {
     match seen(state, caller, selector) {
-        nodes if nodes.is_empty() => Err(Problem::field("/nodes", format!("there are no {selector}"))),
+        // A selector prints itself in the stored wording.
+        nodes if nodes.is_empty() => {
+            Err(Problem::field("/nodes", old_wording::reason(&format!("there are no {selector}"))))
+        }
         nodes => Ok(nodes),
     }
 }

@@ -3,7 +3,7 @@
 use rscaler_access::{Access, On};
 use rscaler_model::{HostState, Name, Run, RunId, RunStep, StepPart, Target, When, step_title};
 use rscaler_state::State;
-use rscaler_types::{Problem, RetryPlan};
+use rscaler_types::{Problem, RetryPlan, old_wording};
 
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
@@ -67,7 +67,7 @@ fn place_text(run: &Run, step: &RunStep) -> String {
     let place = match (&step.target, &run.scope.cluster, &run.scope.node) {
         (Target::These(hosts), ..) => hosts_text(hosts),
         (Target::Named(host), ..) | (Target::Node | Target::FiringNode, _, Some(host)) => host.to_string(),
-        (Target::Selected(selector), ..) => selector.to_string(),
+        (Target::Selected(selector), ..) => old_wording::target(&selector.to_string()),
         (Target::Cluster, Some(cluster), _) => format!("all hosts of {cluster}"),
         (Target::Script, ..) => "the hosts that its script chooses".to_string(),
         _ => return "runs".to_string(),

@@ -354,6 +354,13 @@ async fn only_a_viewer_of_all_clusters_reads_why_a_shared_inventory_fails() {
 }
 
 #[tokio::test]
+async fn a_selector_without_hosts_is_refused_with_the_word_host() {
+    let fixture = two_clusters().await;
+    let refused = fixture.post("/api/v1/nodes/run", json!({"command": "true", "nodes": ["node*"]})).await;
+    assert!(refused.text().contains("there are no hosts `node*`"), "{}", refused.text());
+}
+
+#[tokio::test]
 async fn a_problem_suggests_only_names_that_the_caller_may_list() {
     let fixture = two_clusters().await;
     let everywhere = fixture.token("everywhere", json!({"role": "operator"})).await;
