@@ -33,6 +33,20 @@ async fn each_route_stores_the_clean_twin() {
 }
 
 #[tokio::test]
+async fn a_script_in_another_encoding_is_refused() {
+    let fixture = start().await;
+    // The file is `# año` in Windows-1252.
+    fixture.apply("{kind: file, name: old.sh, content_base64: IyBh8W8=}").await;
+    for document in [
+        "{kind: action, name: a, type: command, script: {file: old.sh}}",
+        "{kind: counter, name: a, type: ssh, clusters: ['*'], script: {file: old.sh}}",
+    ] {
+        let answer = send(&fixture, Method::POST, "apply", "application/yaml", document).await;
+        assert!(answer.text().contains("file `old.sh`: line 1 is in another encoding"), "{}", answer.text());
+    }
+}
+
+#[tokio::test]
 async fn times_are_stored_with_five_plain_fields() {
     let fixture = start().await;
     fixture.seed().await;

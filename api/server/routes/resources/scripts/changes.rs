@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rscaler_command::Change;
 use rscaler_handle::Handle;
-use rscaler_model::{Arguments, Job, Kind, Name, Spec};
+use rscaler_model::{Action, ActionKind, Arguments, Counter, CounterSource, Job, Kind, Name, Spec, Value};
 use rscaler_state::State;
 use rscaler_types::{FieldError, Problem};
 
@@ -24,7 +24,8 @@ pub(crate) struct Report {
 /// An object that is not among the changes could no longer start its job.
 pub(crate) async fn check_changes(handle: &Handle, changes: &[Change]) -> Result<Report, Problem> {
     let examiner = Examiner::start();
-    let mut report = Report::default();
+    let errors = handle.read(|state| encoding_errors(state, changes));
+    let mut report = Report { errors, ..Report::default() };
     for Affected { question, kind, name, called_job, cause } in handle.read(|state| affected(state, changes))
     {
         let Some(finding) = examiner.answer(&question).await else { continue };
@@ -50,6 +51,32 @@ pub(crate) async fn check_changes(handle: &Handle, changes: &[Change]) -> Result
         }
     }
     Ok(report)
+}
+
+/// Finds the actions and counters among `changes` whose script is a file that can't be decoded.
+fn encoding_errors(state: &State, changes: &[Change]) -> Vec<(usize, FieldError)> {
+    let future = Future::after(state, changes);
+    let mut errors = Vec::new();
+    for (position, change) in changes.iter().enumerate() {
+        if let Change::Put { spec, .. } = change
+            && let Some(Value::File(name)) = script_of(spec)
+            && let Some(Spec::File(file)) = future.spec(Kind::File, name)
+            && let Err(error) = rscaler_util::text::decode(&file.content)
+        {
+            errors.push((position, FieldError::new("/script", format!("file `{name}`: {error}"))));
+        }
+    }
+    errors
+}
+
+fn script_of(spec: &Spec) -> Option<&Value> {
+    if let Some(ActionKind::Command(command)) = spec.get::<Action>().map(|action| &action.kind) {
+        return Some(&command.script);
+    }
+    match &spec.get::<Counter>()?.source {
+        CounterSource::Ssh(ssh) => Some(&ssh.script),
+        _ => None,
+    }
 }
 
 /// A script check that is to be made for the object `kind`/`name`.
