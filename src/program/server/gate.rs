@@ -133,8 +133,9 @@ fn reason(state: &State, local: PeerId) -> String {
         return "this peer waits for its data, or for a majority of the peers".to_string();
     }
     format!(
-        "a rolling upgrade starts only from {PREVIOUS_VERSION}, and {} last ran an older release: stop all peers, upgrade them, and \
-         start them again. This peer does no work until a majority is upgraded",
+        "a rolling upgrade starts only from {PREVIOUS_VERSION}, and {} last ran an older release: stop all peers that still run it, \
+         and start them with this version. If they are lost for good, stop this peer and run `rscaler recover`. Until a majority is \
+         upgraded, this peer does no work, and makes no backup",
         names.join(", ")
     )
 }

@@ -91,7 +91,7 @@ async fn run_once(
     let mut peer = tokio::select! {
         biased;
         () = asked_to_stop(signals.as_mut()) => return Ok(()),
-        peer = answer_while_starting(api.listener(), api.tls(), &status, begin(&config, peer_config, &status)) => peer?,
+        peer = answer_while_starting(api.listener(), api.tls(), "storage", &status, begin(&config, peer_config, &status)) => peer?,
     };
     let handle = peer.handle(Arc::new(peer.blocks().clone()));
     let certificate = api.certify(&config, &handle.keyring())?;
@@ -116,7 +116,7 @@ async fn run_once(
     };
     tokio::select! {
         biased;
-        () = answer_while_starting(api.listener(), api.tls(), &status, waiting) => {}
+        () = answer_while_starting(api.listener(), api.tls(), "peers", &status, waiting) => {}
         why = failed(&peer) => return Err(failure(&stopped, Failure(why))),
         why = &mut giving_way => {
             warn!("{why}");
@@ -226,13 +226,14 @@ async fn begin(config: &Config, own: PeerConfig, status: &watch::Sender<String>)
 async fn answer_while_starting<T>(
     listener: &TcpListener,
     tls: Option<Arc<rustls::ServerConfig>>,
+    layer: &'static str,
     status: &watch::Sender<String>,
     starting: impl Future<Output = T>,
 ) -> T {
     let status_updates = status.subscribe();
     let answering = async {
         sleep(ANSWERED_WITHOUT).await;
-        answer_not_ready(listener, tls, "storage", status_updates).await
+        answer_not_ready(listener, tls, layer, status_updates).await
     };
     tokio::select! {
         biased;
@@ -314,7 +315,7 @@ mod tests {
         let status = watch::Sender::new(OPENING.to_string());
         let seen = tokio::time::timeout(
             Duration::from_secs(60),
-            answer_while_starting(&listener, None, &status, until_it_answers),
+            answer_while_starting(&listener, None, "storage", &status, until_it_answers),
         );
         assert!(seen.await.unwrap().to_string().contains("still opening its data"));
     }
