@@ -188,8 +188,9 @@ fn apply_reads_no_clock_and_no_unordered_map() {
         "varied_pause(",
         "durable::",
         "memory::",
+        "text::read",
     ];
-    let allowed: [(&str, &[&str]); 6] = [
+    let allowed: [(&str, &[&str]); 7] = [
         // These maps are only for lookups. Nothing iterates over them.
         ("raft/series/dictionary.rs", &["HashMap"]),
         // Proposers make keys and tokens. The state has no keyring.
@@ -198,6 +199,7 @@ fn apply_reads_no_clock_and_no_unordered_map() {
         ("raft/util/backoff.rs", &["rand::", "random::<", "varied_pause("]),
         ("raft/util/durable.rs", &["std::fs"]),
         ("raft/util/memory.rs", &["std::fs"]),
+        ("raft/util/text.rs", &["std::fs"]),
         // It is compiled only for tests.
         ("raft/codec/golden.rs", &["std::env", "std::fs"]),
     ];
