@@ -454,9 +454,10 @@ fn no_code_decides_by_our_own_sentences() {
         ("api/documents/packs/follow/copies.rs", "EXPLANATION"),
         ("api/documents/packs/follow/mod.rs", "FIRST_LINE"),
         ("raft/model/audit.rs", " bytes with SHA-256 "),
-        // These are the words of cron and of serde.
+        // These are the words of cron, of serde and of Prometheus.
         ("api/types/cron/spelling.rs", "WEEKDAYS"),
         ("api/types/documents/read.rs", "one of "),
+        ("api/types/problem.rs", "invalid parameter \\"),
     ];
     let mut files = all();
     files.retain(|path, _| !is_test(path));

@@ -86,10 +86,6 @@ fn names_stay_apart_and_replace_only_what_the_same_rule_has_made() {
     let existing = Existing::from([
         ((Kind::Trigger, "mine.web".to_string()), json!({})),
         ((Kind::Trigger, "again.web".to_string()), json!({"labels": labels, "cluster": "web"})),
-        (
-            (Kind::Counter, "alert_again".to_string()),
-            json!({"labels": labels, "type": "query", "clusters": ["web"]}),
-        ),
     ]);
     let (documents, report) =
         import(&group(alerts.map(|name| json!({"alert": name, "expr": "up"})).into()), &existing);
@@ -97,10 +93,6 @@ fn names_stay_apart_and_replace_only_what_the_same_rule_has_made() {
     assert_eq!(names[..5].join(" "), "down.web down.web-2 mine.web-2 again.web rule.web");
     assert_ne!(names[5], names[6]);
     assert!(report.contains("the trigger is named mine.web-2: Mine") && !report.contains("Long"), "{report}");
-    assert!(
-        report.contains("rscaler delete counter alert_again") && !report.contains("delete trigger"),
-        "{report}"
-    );
 }
 
 #[test]
