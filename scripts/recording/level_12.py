@@ -16,7 +16,9 @@ from recording.services import Services
 TARGET_PORT = "8080"
 # The answers at these paths have fields that the peer words anew for each request.
 WORDED_PATHS = re.compile(r"(events|runs|tasks|alerts|incidents|job-states|schedules/.*/next|clusters/.*/scaling)\b")
-WORDED_FIELDS = re.compile(r"readable_.*|text|title|step_titles|warnings")
+WORDED_FIELDS = re.compile(r"readable_.*|text|title|step_titles|warnings|retry_.*refusal")
+# Release 0.6.0 has removed these fields.
+REMOVED_FIELDS = {"muted_by", "more_details"}
 
 
 class Level12Activity(Level11Activity):
@@ -93,7 +95,7 @@ class Level12Activity(Level11Activity):
 
     def withdraw_target(self, phase: str) -> None:
         self.send("POST", f"nodes/{phase}-target/cordon", {"reason": "a new kernel"})
-        until("the target to leave its group", lambda: not self.services.has_targets(self.hosts_groups[phase]))
+        until("the target to leave its group", lambda: not self.services.targets(self.hosts_groups[phase]))
 
     def inventory(self, phase: str, letters: str) -> str:
         """Each host has a port of its own, at which nothing listens. The host `z` has the port of `d`."""
@@ -246,7 +248,7 @@ def only(answer: dict[str, Any], *names: str) -> dict[str, Any]:
 
 
 def leave_out_wording(answers: dict[str, Any]) -> None:
-    """Removes the sentences and titles that are not stored. A later version may word them differently."""
+    """Removes the sentences and titles that are not stored, which a later version may reword, and the removed fields."""
     for path, answer in answers.items():
         if WORDED_PATHS.match(path):
             answers[path] = without_wording(answer)
@@ -254,5 +256,6 @@ def leave_out_wording(answers: dict[str, Any]) -> None:
 
 def without_wording(answer: Any) -> Any:
     if isinstance(answer, dict):
-        return {name: without_wording(value) for name, value in answer.items() if not WORDED_FIELDS.fullmatch(name)}
+        names = (name for name in answer if name not in REMOVED_FIELDS and not WORDED_FIELDS.fullmatch(name))
+        return {name: without_wording(answer[name]) for name in names}
     return [without_wording(item) for item in answer] if isinstance(answer, list) else answer

@@ -20,6 +20,8 @@ PORT = 7790
 MOTO_PORT = 7791
 BUCKET = "backups"
 ELB_VERSION = "2015-12-01"
+AUTO_SCALING_VERSION = "2011-01-01"
+IMAGE = "ami-12c6146b"
 METRICS = """# HELP shop_orders_total Orders so far.
 # TYPE shop_orders_total counter
 shop_orders_total{country="de",payment="card"} 17
@@ -41,6 +43,8 @@ class Services(ThreadingHTTPServer):
         # The paths of the receivers that are down, and all messages that each has refused.
         self.failing_hooks: set[str] = set()
         self.refused_hooks: dict[str, list[bytes]] = {}
+        # The paths of the receivers that answer with a permanent error.
+        self.rejecting_hooks: set[str] = set()
         # The instances that leave their target group at once.
         self.idle_targets: set[str] = set()
         self.vpc = ""
@@ -111,7 +115,7 @@ class Services(ThreadingHTTPServer):
     def create_target(self, name: str, subnet: str, port: str) -> tuple[str, str]:
         """Returns a new target group, and an idle instance that is registered there on this port."""
         group = self.create_target_group(name)
-        launch = {"ImageId": "ami-12c6146b", "MinCount": "1", "MaxCount": "1", "SubnetId": subnet}
+        launch = {"ImageId": IMAGE, "MinCount": "1", "MaxCount": "1", "SubnetId": subnet}
         # The first addresses of the subnet are left to the machines that rscaler launches.
         address = f"{self.ip.rpartition('.')[0]}.{29 + len(self.idle_targets)}"
         instance = self.create("ec2", "instanceId", Action="RunInstances", PrivateIpAddress=address, **launch)
@@ -120,9 +124,26 @@ class Services(ThreadingHTTPServer):
         self.idle_targets.add(instance)
         return group, instance
 
-    def has_targets(self, group: str) -> bool:
+    def create_scaling_group(self, name: str) -> tuple[str, list[str]]:
+        """Returns a new target group, and the two idle instances of an Auto Scaling group that are registered there."""
+        group = self.create_target_group(name)
+        block = f"{self.ip.rpartition('.')[0]}.{128 + 16 * len(self.idle_targets)}/28"
+        subnet = self.create("ec2", "subnetId", Action="CreateSubnet", VpcId=self.vpc, CidrBlock=block)
+        launch = {"Version": AUTO_SCALING_VERSION, "LaunchConfigurationName": name}
+        self.call("autoscaling", Action="CreateLaunchConfiguration", ImageId=IMAGE, InstanceType="t3.small", **launch)
+        # moto replaces a grace period of 0 by five minutes.
+        size = {"MinSize": "2", "MaxSize": "2", "HealthCheckGracePeriod": "1"}
+        network = {"VPCZoneIdentifier": subnet, "TargetGroupARNs.member.1": group}
+        self.call("autoscaling", Action="CreateAutoScalingGroup", AutoScalingGroupName=name, **launch, **size, **network)
+        instances = self.targets(group)
+        self.idle_targets.update(instances)
+        return group, instances
+
+    def targets(self, group: str) -> list[str]:
+        """The healthy instances of a target group."""
         xml = self.call("elasticloadbalancing", Action="DescribeTargetHealth", Version=ELB_VERSION, TargetGroupArn=group)
-        return "<State>healthy<" in xml
+        members = re.findall(r"<Id>(.*?)<.*?<State>(.*?)<", xml, re.DOTALL)
+        return [instance for instance, state in members if state == "healthy"]
 
 
 def pool_addresses(net: str, pool: int) -> list[str]:
@@ -135,6 +156,11 @@ def machine_addresses(net: str) -> list[str]:
     return of_ec2 + pool_addresses(net, 0) + pool_addresses(net, 1)
 
 
+def spare_address(net: str) -> str:
+    """The sshd listens here too, but no other host has this address."""
+    return f"{net}.10"
+
+
 class Handler(BaseHTTPRequestHandler):
     server: Services
 
@@ -143,9 +169,9 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        if self.path in self.server.failing_hooks:
+        if self.path in self.server.failing_hooks | self.server.rejecting_hooks:
             self.server.refused_hooks.setdefault(self.path, []).append(body)
-            self.reply(503, "")
+            self.reply(503 if self.path in self.server.failing_hooks else 400, "")
         elif self.path.startswith("/hooks/"):
             self.server.called_hooks.setdefault(self.path, body)
             self.reply(200, "")

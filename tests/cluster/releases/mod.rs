@@ -341,7 +341,10 @@ macro_rules! releases {
     };
 }
 
-releases!(of_a0cde41 "a0cde41", of_5917102 "5917102", of_03bca96 "03bca96", of_0aef95c "0aef95c", of_f7d6072 "f7d6072", of_63b6e19 "63b6e19");
+releases!(
+    of_a0cde41 "a0cde41", of_5917102 "5917102", of_03bca96 "03bca96", of_0aef95c "0aef95c", of_f7d6072 "f7d6072",
+    of_63b6e19 "63b6e19", of_a3da8fc "a3da8fc"
+);
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
