@@ -41,7 +41,9 @@ pub(super) async fn assert_answers(
 pub(super) async fn lost_at(plane: &Plane, place: usize, path: &str, then: &Value) -> Vec<String> {
     let fresh = format!("{path}{}consistency=linearizable", if path.contains('?') { '&' } else { '?' });
     let now = until(path, STARTING, || plane.ask(place, Method::GET, &fresh, None)).await;
-    let mut expected = then.clone();
+    // `ask` parses each text that is valid JSON, such as the output of a task that has printed a number.
+    let parsed = then.as_str().and_then(|text| serde_json::from_str::<Value>(text).ok());
+    let mut expected = parsed.unwrap_or_else(|| then.clone());
     // Events keep their stored sentences.
     if !path.starts_with("events") {
         reword(&mut expected);
