@@ -151,7 +151,8 @@ async fn an_old_file_that_takes_back_an_update_is_warned_of_until_it_is_exported
     let updates = fixture.get("/api/v1/pack-objects").await.each("update");
     assert_eq!(warnings_for(&fixture, "", &updates, trigger).await, "null");
     let of_counter = warnings_for(&fixture, "?dry_run=true", &old_pack(), "certificates").await;
-    assert!(of_counter.contains("takes back its pack's fix of `description`, `script`"), "{of_counter}");
+    // The old script is replaced by today's, so it takes nothing back.
+    assert!(of_counter.contains("takes back its pack's fix of `description`:"), "{of_counter}");
     for query in ["?dry_run=true", ""] {
         let warnings = warnings_for(&fixture, query, &old_pack(), trigger).await;
         assert!(warnings.contains("takes back") && warnings.contains("`expr`"), "{warnings}");
@@ -159,7 +160,10 @@ async fn an_old_file_that_takes_back_an_update_is_warned_of_until_it_is_exported
         assert!(!warnings.contains("with this release's fixes"), "{warnings}");
     }
     let of_counter = warnings_for(&fixture, "", &old_pack(), "certificates").await;
-    assert!(of_counter.contains("stays outdated in `description`, `script`"), "{of_counter}");
+    assert!(
+        of_counter.contains("stays outdated in `description`") && !of_counter.contains("`script`"),
+        "{of_counter}"
+    );
 
     let updates = fixture.get("/api/v1/pack-objects").await.each("update");
     assert_eq!(fixture.post("/api/v1/apply", json!(updates)).await.status, 200);
