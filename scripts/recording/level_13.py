@@ -222,7 +222,7 @@ class Level13Activity(Level12Activity):
         expect_refusal()
         self.send("POST", "clusters", {"name": cluster})
         expect_refusal()
-        self.refusals.append({"path": "nodes", "request": request, "key": key, "missing": cluster})
+        self.refusals.append({"path": "nodes", "body": json.dumps(request), "key": key, "missing": cluster})
 
     def spell_times(self, phase: str) -> None:
         documents: list[dict[str, Any]] = []

@@ -60,7 +60,8 @@ struct Release {
 #[derive(Deserialize)]
 struct RecordedRefusal {
     path: String,
-    request: Value,
+    /// A repetition must have the same bytes.
+    body: String,
     key: String,
     missing: String,
 }
@@ -197,7 +198,8 @@ impl Release {
         for refusal in &self.refusals {
             let url = format!("{}/api/v1/{}", plane.peers[0].url(), refusal.path);
             let request = http.post(url).bearer_auth(&plane.token).header("Idempotency-Key", &refusal.key);
-            let answer = request.json(&refusal.request).send().await.unwrap();
+            let request = request.header("Content-Type", "application/json").body(refusal.body.clone());
+            let answer = request.send().await.unwrap();
             let status = answer.status();
             let problem = answer.text().await.unwrap();
             assert!(status.is_client_error() && problem.contains(&refusal.missing), "{status} {problem}");
