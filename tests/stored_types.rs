@@ -113,8 +113,8 @@ fn levels(file: syn::File) -> BTreeSet<String> {
     let mut lines = BTreeSet::new();
     for item in file.items {
         let Item::Const(level) = item else { continue };
-        // This one only repeats the number of a released level.
-        if level.ident == "PREVIOUS_RELEASE" {
+        // These only describe a released level.
+        if level.ident == "PREVIOUS_RELEASE" || level.ident == "PREVIOUS_VERSION" {
             continue;
         }
         lines.insert(format!("level {}", level.ident));
@@ -188,7 +188,12 @@ fn todays_new_fields_and_variants_have_a_level_that_no_release_knows() {
         assert!(is_needed, "needless exception: {exception}");
     }
 
-    let changed: Vec<_> = released.difference(&today).collect();
+    // A level's name may go when no code needs it any more, but a name that remains keeps its number.
+    let is_deleted_level = |line: &str| {
+        let name = line.split(" = ").next().unwrap_or(line);
+        line.starts_with("level ") && !today.contains(name)
+    };
+    let changed: Vec<_> = released.difference(&today).filter(|line| !is_deleted_level(line)).collect();
     assert!(changed.is_empty(), "released counts and levels must stay: {changed:?}");
     let wrong = new_without_a_new_level(&today, &released);
     assert!(

@@ -463,7 +463,9 @@ fn no_code_decides_by_our_own_sentences() {
     files.retain(|path, _| !is_test(path));
     let mut found = own_phrases_searched(&files);
     // These folders read what earlier releases have written.
-    found.retain(|(path, _)| !words(path).any(|word| ["frozen", "old_wording", "released"].contains(&word)));
+    found.retain(|(path, _)| {
+        !words(path).any(|word| ["frozen", "old_alerts", "old_wording", "released"].contains(&word))
+    });
     // This module has each writer beside its reader, and tests both against the released text.
     found.retain(|(path, _)| *path != "raft/util/encodings.rs");
     found.retain(|place| !allowed.contains(place));

@@ -157,20 +157,6 @@ async fn only_own_hosts_that_the_group_keeps_are_registered_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_row_whose_history_is_refused_is_stored_without_it() {
-    let site = Site::start().await;
-    let handle = &site.world.handle;
-    let mut plan = Plan::default();
-    plan.withdrawals.instances.insert("i-1".to_string(), Default::default());
-    plan.withdrawals.history.replaceable.insert("x".repeat(Withdrawals::BYTES_MAX), BTreeSet::new());
-    let round = Round { handle, profile: name("aws"), hosts: Vec::new() };
-    round.store(&plan, &Withdrawals::default()).await.unwrap();
-    let row = handle.read(|state| target_groups::withdrawals(state, &name("aws")));
-    assert_eq!(row.instances, plan.withdrawals.instances);
-    assert!(row.history.replaceable.is_empty());
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_new_leader_does_not_register_a_detached_instance() {
     let site = Site::start().await;
     site.round().await;

@@ -105,15 +105,18 @@ async fn a_lasting_fault_adds_no_entry_and_ends_with_the_peers_report() {
     let upgraded = fleet_at(level::PLANS - 1).await;
     let active = today.handle.read(|state| state.alerts_of(&trigger).next()).unwrap();
     let rscaler_model::Subject::Result { id, .. } = active.subject else { panic!("it has no id") };
-    let evaluation = Evaluation {
-        rule: (Kind::Trigger, trigger.clone()),
-        version: (0, 0),
-        at: upgraded.handle.read(|state| state.clock().wall),
-        health: RuleHealth::Ok,
-        present: vec![(id, active.alert)],
-        absent: Vec::new(),
-    };
-    submit(&upgraded, Command::Evaluated(vec![evaluation])).await;
+    for _ in 0..6 {
+        InMemoryEngine::advance(&upgraded.handle, Duration::from_secs(60)).await.unwrap();
+        let evaluation = Evaluation {
+            rule: (Kind::Trigger, trigger.clone()),
+            version: (0, 0),
+            at: now(&upgraded),
+            health: RuleHealth::Ok,
+            present: vec![(id, std::sync::Arc::clone(&active.alert))],
+            absent: Vec::new(),
+        };
+        submit(&upgraded, Command::Evaluated(vec![evaluation])).await;
+    }
     assert_fires(&upgraded, trigger.as_str(), "api.crt").await;
     assert_upgrade_changes_nothing(&upgraded, trigger.as_str()).await;
 
