@@ -8,8 +8,6 @@ use rscaler_command::plans::SampleLoss;
 use rscaler_decide::hold::FRESH_INTERVALS;
 use rscaler_model::Name;
 
-use crate::routes::reply::and_more;
-
 /// A loss is reported for this long. That is less than the `for` of its trigger, so a single loss sends no notification.
 const COUNTS_MIN: Duration = Duration::from_secs(150);
 /// Repeated losses are reported for twice the time between them, but at most for this long.
@@ -137,12 +135,14 @@ impl LostSamples {
 
 /// Explains [`PushFault::NotStored`] for some counters.
 pub(crate) fn not_stored(counters: &[&Name]) -> String {
-    let named: Vec<String> = counters.iter().take(NAMED_MAX).map(|name| format!("`{name}`")).collect();
+    let mut named: Vec<String> = counters.iter().take(NAMED_MAX).map(|name| format!("`{name}`")).collect();
+    if counters.len() > NAMED_MAX {
+        named.push("and others".to_string());
+    }
     format!(
-        "a counter of type push takes no samples by remote write, and no other counter stores the metric of {}{}: \
+        "a counter of type push takes no samples by remote write, and no other counter stores the metric of {}: \
          let a counter of type remote-write accept it, rewrite its triggers with `expr`, and delete the push counter",
-        named.join(", "),
-        and_more(counters.len() - named.len())
+        named.join(", ")
     )
 }
 

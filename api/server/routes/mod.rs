@@ -69,7 +69,7 @@ pub mod openapi;
 pub(crate) mod packs;
 pub(crate) mod plane;
 mod prometheus;
-pub(crate) mod reply;
+mod reply;
 mod router;
 mod stream;
 mod suggestions;

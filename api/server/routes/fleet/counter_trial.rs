@@ -11,6 +11,7 @@ use crate::request::{Request, missing};
 use crate::routes::ask::{ask, peer_with, worker_of};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
+use crate::routes::resources::check_parse;
 use rscaler_access::Access;
 use rscaler_types::{
     Counter, CounterQuestion, CounterTrial, Document, FieldError, Problem, Subject, TryCounter, read_document,
@@ -79,14 +80,17 @@ fn definition(request: &Request, asked: &TryCounter) -> Result<(Name, rscaler_mo
         }
         _ => return Err(Problem::field("/counter", "give this or `name`")),
     };
+    let spec = Spec::Counter(Arc::new(counter.clone()));
     let mut changes = [Change::Put {
         name: name.clone(),
-        spec: Spec::Counter(Arc::new(counter.clone())),
+        spec: spec.clone(),
         labels: Default::default(),
         description: String::new(),
         expect: Expect::Any,
     }];
     request.authorize(&mut changes)?;
+    let stored = request.ctx.handle().read(|state| state.object(Kind::Counter, &name).cloned());
+    check_parse(&spec, stored.as_deref()).map_err(|refusal| invalid_counter(refusal.errors))?;
     match request.ctx.handle().read(|state| state.preview(&changes)) {
         Ok(_) => Ok((name, counter)),
         Err(rejection) if rejection.fields.is_empty() => Err(rejection.into()),

@@ -100,7 +100,7 @@ pub(crate) async fn unsaved(request: &mut Request, kind: Kind) -> Result<(Name, 
 }
 
 /// Only a counter that has `parse: prometheus` may keep it. Converting such a counter would rename its series, and so break its triggers.
-fn check_parse(spec: &Spec, existing: Option<&Object>) -> Result<(), Problem> {
+pub(crate) fn check_parse(spec: &Spec, existing: Option<&Object>) -> Result<(), Problem> {
     if joins_labels(spec) && !existing.is_some_and(|object| joins_labels(&object.spec)) {
         let detail = "write `parse: metrics` to read Prometheus's text format. Only a counter that has `prometheus` already can keep it";
         return Err(Problem::field("/parse", detail));

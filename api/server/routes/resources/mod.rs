@@ -36,8 +36,8 @@ use warp::http::StatusCode;
 use warp::reply::Reply as _;
 
 pub(crate) use apply::{apply_derived, stored_document};
-pub(crate) use convert::unsaved;
 use convert::{Detail, render};
+pub(crate) use convert::{check_parse, unsaved};
 pub(crate) use difference::revised_fields;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use fuzz::fuzz_documents;

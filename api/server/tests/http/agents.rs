@@ -105,8 +105,19 @@ async fn a_push_counter_that_a_program_fills_may_have_the_name_of_an_agents_metr
         .await;
     let samples = serde_json::json!({"samples": [{"counter": "queue", "node": "web01", "v": 1}]});
     assert_eq!(fixture.post("/api/v1/samples", samples).await.status, 200);
-    write(&fixture, WEB01, 1.0).await;
-    assert!(!reports_loss(&fixture).await);
+    for agents in [AGENTS, "{kind: counter, name: agents, type: remote-write, drop: [queue]}"] {
+        fixture.apply(agents).await;
+        assert_eq!(write(&fixture, WEB01, 1.0).await.status, 200, "{agents}");
+        assert!(!reports_loss(&fixture).await, "{agents}");
+    }
+}
+
+#[tokio::test]
+async fn the_trial_of_a_new_counter_refuses_parse_prometheus() {
+    let fixture = fleet("queue").await;
+    let counter = serde_json::json!({"name": "new", "type": "ssh", "script": "true", "parse": "prometheus"});
+    let answer = fixture.post("/api/v1/counters/try", serde_json::json!({"counter": counter})).await;
+    assert!(answer.status == 422 && answer.text().contains("parse: metrics"), "{}", answer.text());
 }
 
 #[tokio::test]

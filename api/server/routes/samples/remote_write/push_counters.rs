@@ -47,19 +47,16 @@ pub(super) fn check(
     for (series, is_stored) in sent.series.iter().zip(is_stored) {
         let Some((name, counter)) = namesakes[series.metric] else { continue };
         let Some((node, cluster)) = &hosts[series.origin] else { continue };
-        let fault = if !counter.covers(cluster) {
-            None
-        } else if !is_stored {
-            Some(PushFault::NotStored)
-        } else if *silences
-            .entry((name, node))
-            .or_insert_with(|| handle.read(|state| is_silent(state, name, counter, node)))
-        {
-            let find = || handle.read(|state| reader(state, name, &sent.metrics[series.metric], cluster));
-            readers.entry((name, cluster)).or_insert_with(find).clone().map(PushFault::StillRead)
-        } else {
-            None
-        };
+        let check_silence = || handle.read(|state| is_silent(state, name, counter, node));
+        let fault =
+            if !counter.covers(cluster) || !*silences.entry((name, node)).or_insert_with(check_silence) {
+                None
+            } else if !is_stored {
+                Some(PushFault::NotStored)
+            } else {
+                let find = || handle.read(|state| reader(state, name, &sent.metrics[series.metric], cluster));
+                readers.entry((name, cluster)).or_insert_with(find).clone().map(PushFault::StillRead)
+            };
         let identity = (&sent.origins[series.origin], sent.set(series));
         checked.push(SentForPush {
             counter: name.clone(),
