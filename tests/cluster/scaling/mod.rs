@@ -201,7 +201,7 @@ def deploy():
     let (running, balanced) = world.instances().await;
     assert_eq!((running.len(), &balanced), (3, &running), "{grown:#}");
     let reason = grown["decisions"][0]["reason"].as_str().unwrap();
-    assert!(reason.starts_with("avg of `load` is "), "{grown:#}");
+    assert!(reason.starts_with("average `load` was "), "{grown:#}");
     assert_eq!(grown["decisions"][0]["inputs"][0]["nodes"], 3, "{grown:#}");
     world.assert_consistent("after it has grown").await;
 
