@@ -70,4 +70,3 @@ export function later<M>(load: () => Promise<M>, pick: (module: M) => ComponentT
     return { default: Arrived };
   });
 }
-

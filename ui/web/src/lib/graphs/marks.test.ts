@@ -15,7 +15,7 @@ it("marks the history of a host, and repeats at their first and last time", () =
 });
 
 it("leads from a mark to its incident, trigger, run or cluster, and does not show a failed release as a good one", () => {
-  const base = { id: 1, at: "1970-01-01T00:00:01Z", name: "web", message: "release of `ship`" };
+  const base = { id: 1, at: "1970-01-01T00:00:01Z", name: "web", message: "", text: "release of `ship`" };
   const marks = [
     markFrom({ ...base, type: "firing" }),
     markFrom({ ...base, type: "release", run: 7, state: "succeeded" }),

@@ -67,8 +67,8 @@ export function toneOfRun(state: string, what: string): Tone {
   return ["failed", "timed-out", "lost", "cancelled"].includes(state) ? "pending" : "idle";
 }
 
-export function markFrom({ id, at, type, name, message, text, run, state, incident }: Schemas["Mark"]): Mark {
-  const sentence = (text || message).replaceAll("`", "");
+export function markFrom({ id, at, type, name, text, run, state, incident }: Schemas["Mark"]): Mark {
+  const sentence = text.replaceAll("`", "");
   const time = Date.parse(at);
   const pages = {
     firing: incident

@@ -42,11 +42,7 @@ export function placeOf({ node, cluster }: Incident): string | null {
 /** What is wrong, and where: `web02: backlog is 4100`. A summary that names the place stays as it is. */
 export function whatText(incident: Incident): string {
   const { node, cluster, summary, trigger } = incident;
-  const whole =
-    inPageWords(summary)
-      .replaceAll("`", "")
-      .trim()
-      .replace(/\.$/, "") || trigger;
+  const whole = inPageWords(summary).replaceAll("`", "").trim().replace(/\.$/, "") || trigger;
   const text = whole.length > SUMMARY_CHARS_MAX ? `${whole.slice(0, SUMMARY_CHARS_MAX).trimEnd()}…` : whole;
   const name = node ?? cluster;
   const words = text.split(/[^\w.-]+/).map((word) => word.replace(/\.$/, ""));
