@@ -47,7 +47,7 @@ fn one_bad_document_changes_nothing_and_all_errors_are_reported() {
     assert_eq!(refused.kind, RejectionKind::Invalid);
     let fields: Vec<_> = refused.fields.iter().map(|f| (f.document, f.pointer.as_str())).collect();
     assert_eq!(fields, [(1, "/cluster"), (2, "/ssh_profile")]);
-    assert!(refused.message.contains("node `db01`") && refused.message.contains("1 more"), "{refused}");
+    assert!(refused.message.contains("host `db01`") && refused.message.contains("1 more"), "{refused}");
     assert_eq!(driver.state.digest(), digest);
 }
 
@@ -57,8 +57,8 @@ fn what_is_in_use_is_not_deleted_and_the_users_are_named() {
     driver.fleet(&["web01", "web02"]);
     driver.put("busy", trigger(|_| ()));
     let table = [
-        (Kind::Cluster, "web", "node `web01`"),
-        (Kind::SshProfile, "ops", "node `web02`"),
+        (Kind::Cluster, "web", "host `web01`"),
+        (Kind::SshProfile, "ops", "host `web02`"),
         (Kind::Counter, "load1", "trigger `busy`"),
         (Kind::Action, "tidy", "trigger `busy`"),
     ];
