@@ -5,10 +5,9 @@ export RUSTC_WRAPPER=${RUSTC_WRAPPER:-$PWD/scripts/rustc}
 # Without debug information, panics still name their file and line, and backtraces their functions.
 export CARGO_PROFILE_DEV_DEBUG=${CARGO_PROFILE_DEV_DEBUG:-false}
 
-# What the quickstart builds: neither the AWS SDK nor jemalloc. Tests need that feature of tokio, so with it they can reuse the
-# quickstart's dependencies. `scripts/lint` checks that.
+# What the quickstart builds: neither the AWS SDK nor jemalloc. `scripts/lint` checks that.
 # shellcheck disable=SC2034
-demo_selection=(--package rscaler --no-default-features --features 'ui,tokio/test-util')
+demo_selection=(--package rscaler --no-default-features --features ui)
 
 # Incremental compilation slows the first build down. It pays while you work on one crate.
 compile_at_once() {
