@@ -115,7 +115,7 @@ async fn a_push_counter_that_a_program_fills_may_have_the_name_of_an_agents_metr
 #[tokio::test]
 async fn the_trial_of_a_new_counter_refuses_parse_prometheus() {
     let fixture = fleet("queue").await;
-    let counter = serde_json::json!({"name": "new", "type": "ssh", "script": "true", "parse": "prometheus"});
+    let counter = serde_json::json!({"name": "new", "type": "ssh", "clusters": ["web"], "script": "true", "parse": "prometheus"});
     let answer = fixture.post("/api/v1/counters/try", serde_json::json!({"counter": counter})).await;
     assert!(answer.status == 422 && answer.text().contains("parse: metrics"), "{}", answer.text());
 }
