@@ -138,14 +138,14 @@ fn level_11_shrinks_by_removing_the_healthy_hosts() {
 }
 
 #[test]
-fn level_11_drops_the_living_machines_after_a_restore() {
+fn the_living_machines_stay_listed_after_a_restore() {
     let events = [
         (0, Event::Backup),
         (0, Event::HoldSize(4, 60)),
         (50, Event::HoldSize(2, 30)),
         (100, Event::Restore { reclaim_after: 0 }),
     ];
-    assert_only_level_11_breaks(Rule::KeepsAWorkingHostListed, &scripted(Setup::PLAIN, &events));
+    assert_passes(&scripted(Setup::PLAIN, &events), FEATURE_LEVEL);
 }
 
 #[test]
