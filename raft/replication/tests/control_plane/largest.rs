@@ -411,7 +411,7 @@ fn the_largest_of_each_kind_is_taken_and_more_is_refused_before_it_is_proposed()
         }
         let refused = apply(put("largest", larger)).unwrap_err();
         assert_eq!(refused.kind, RejectionKind::Invalid, "{kind}: {refused}");
-        assert!(refused.to_string().contains(kind.as_str()), "{refused}");
+        assert!(refused.to_string().contains(kind.noun()), "{refused}");
     }
 }
 
