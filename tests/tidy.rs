@@ -242,7 +242,7 @@ fn only_the_replicated_core_and_readers_of_stored_data_know_an_older_feature_lev
             return None;
         }
         let statements = without_tests(text).split(';');
-        let about_levels = statements.filter(|it| it.contains("level::"));
+        let about_levels = statements.filter(|statement| statement.contains("level::"));
         for statement in about_levels {
             let mut names = statement.split(|c: char| !c.is_alphanumeric() && c != '_');
             if let Some(name) = names.find(|name| older.contains(name)) {

@@ -36,7 +36,7 @@ pub enum ValueError {
         /// Why the credential can't be decrypted.
         detail: String,
     },
-    /// The value must be text, but is not UTF-8.
+    /// The value must be text, but is in an unsupported encoding.
     #[error("{0}: {1}")]
     NotText(String, EncodingError),
 }

@@ -32,7 +32,8 @@ pub(crate) async fn run(handle: Handle) {
 async fn stop_outdated_peers(handle: &Handle) {
     let members = handle.members().await;
     let is_needed = handle.read(|state| {
-        let mut answering = members.iter().filter(|it| it.answers).filter_map(|it| state.peer(it.peer));
+        let mut answering =
+            members.iter().filter(|member| member.answers).filter_map(|member| state.peer(member.peer));
         state.level_in_log() >= PREVIOUS_RELEASE
             && answering.any(|peer| peer.feature_level < PREVIOUS_RELEASE)
     });

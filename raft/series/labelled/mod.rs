@@ -34,7 +34,7 @@ pub(super) const MARK: char = '\0';
 /// The label set of the metric `up`.
 pub const UP: &str = "up\0";
 
-/// Whether the `jvm` field of a key holds a target instead of the name of a JVM.
+/// Whether the `target_labels` of a key hold a target instead of the name of a JVM.
 pub fn is_target(text: &str) -> bool {
     text.starts_with(MARK)
 }

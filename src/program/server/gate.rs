@@ -96,16 +96,17 @@ fn next_step(state: &State, members: &[Member], local: PeerId) -> Step {
         return Step::Raise(FEATURE_LEVEL);
     }
     let supports =
-        |member: &Member, level| state.peer(member.peer).is_some_and(|it| it.feature_level >= level);
-    let supporters = members.iter().filter(|it| it.voter && supports(it, PREVIOUS_RELEASE)).count();
+        |member: &Member, level| state.peer(member.peer).is_some_and(|peer| peer.feature_level >= level);
+    let supporters =
+        members.iter().filter(|member| member.voter && supports(member, PREVIOUS_RELEASE)).count();
     // While the membership changes, this requires a majority of both the old and the new voters.
-    if supporters > members.iter().filter(|it| it.is_counted).count() / 2 {
+    if supporters > members.iter().filter(|member| member.is_counted).count() / 2 {
         return Step::Raise(PREVIOUS_RELEASE);
     }
-    let older = members
-        .iter()
-        .filter(|it| it.voter && it.answers && it.peer != local && !supports(it, FEATURE_LEVEL));
-    older.max_by_key(|it| it.last_log).map_or(Step::Wait, |it| Step::Follow(it.peer))
+    let older = members.iter().filter(|member| {
+        member.voter && member.answers && member.peer != local && !supports(member, FEATURE_LEVEL)
+    });
+    older.max_by_key(|member| member.last_log).map_or(Step::Wait, |member| Step::Follow(member.peer))
 }
 
 /// Keeps `status` up to date, and logs each new reason. Never returns.

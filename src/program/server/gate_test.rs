@@ -81,7 +81,8 @@ async fn join(leader: &Peer, config: PeerConfig) -> Peer {
     let peer = Peer::join(config, &token, leader.addr()).await.unwrap();
     let handle = handle_of(leader);
     let voting = async {
-        while !handle.members().await.iter().any(|it| it.peer == peer.identity().peer && it.voter) {
+        while !handle.members().await.iter().any(|member| member.peer == peer.identity().peer && member.voter)
+        {
             sleep(POLL_INTERVAL).await;
         }
     };

@@ -11,10 +11,10 @@ use super::stored_alerts;
 /// upgrade.
 pub(super) fn add_missing_reports(state: &State, peer: PeerId, reports: &mut Vec<PeerReport>) {
     let Some(peer) = state.peer(peer) else { return };
-    if !reports.iter().any(|it| matches!(it, PeerReport::Machine(_))) {
+    if !reports.iter().any(|report| matches!(report, PeerReport::Machine(_))) {
         reports.push(PeerReport::Machine(read_alerts(state, BuiltIn::PeerUnwell, &peer.name, machine_fault)));
     }
-    if !reports.iter().any(|it| matches!(it, PeerReport::LostSamples(_))) {
+    if !reports.iter().any(|report| matches!(report, PeerReport::LostSamples(_))) {
         reports.push(PeerReport::LostSamples(read_alerts(
             state,
             BuiltIn::SamplesLost,
@@ -28,7 +28,7 @@ pub(super) fn add_missing_reports(state: &State, peer: PeerId, reports: &mut Vec
 fn read_alerts<T>(state: &State, trigger: BuiltIn, peer: &str, parse: fn(&Alert, &str) -> T) -> Vec<T> {
     let prefix = format!("peer {peer}: ");
     let mut faults = Vec::new();
-    for stored in stored_alerts(state, trigger).values().filter(|it| it.alert.label("peer") == peer) {
+    for stored in stored_alerts(state, trigger).values().filter(|stored| stored.alert.label("peer") == peer) {
         let summary = stored.alert.summary();
         faults.push(parse(&stored.alert, summary.strip_prefix(&prefix).unwrap_or(&summary)));
     }

@@ -103,7 +103,9 @@ impl RaftEngine {
             metrics.last_applied.is_some_and(|applied| to_position(applied).term == metrics.current_term)
         };
         let refusal = self.replica.read(|state| state.check_level(level)).err()?;
-        if payload.decode().is_ok_and(|it| matches!(it.command, Command::UseLevel(level::PREVIOUS_RELEASE))) {
+        if let Ok(Command::UseLevel(level::PREVIOUS_RELEASE)) =
+            payload.decode().map(|proposal| proposal.command)
+        {
             return None;
         }
         Some(if is_up_to_date { Proposed::Applied(Err(refusal)) } else { Proposed::NotLeader })

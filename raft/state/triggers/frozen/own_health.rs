@@ -61,7 +61,7 @@ impl State {
     fn take_issues(&mut self, name: &Name, check: &Check) {
         let now = self.globals.clock.wall;
         let issues = (check.find)(self).into_iter().take(ISSUES_MAX);
-        let mut present: BTreeMap<u64, Arc<Alert>> = issues.map(|it| alert(check, it)).collect();
+        let mut present: BTreeMap<u64, Arc<Alert>> = issues.map(|issue| alert(check, issue)).collect();
         if !present.is_empty() {
             self.watch_built_in(name, now);
         }

@@ -126,7 +126,7 @@ async fn receive(mut request: Request) -> Answer {
     let refusal = for_push.iter().find(|sent| sent.fault == Some(PushFault::NotStored));
     let refusal = refusal.map(|sent| lost_samples::not_stored(&[&sent.counter]));
     let why = total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref());
-    let loss = why.filter(|_| lost > 0);
+    let loss = if lost > 0 { why } else { None };
     if let Some(why) = loss.or(conflict.as_ref()) {
         losses.note_loss(sender.clone(), why);
     } else if let Some(why) = &uncovered
