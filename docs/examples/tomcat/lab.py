@@ -227,6 +227,8 @@ def install_fabric(work: Path) -> None:
     plane = Plane(work / "first", free_ports(2))
     fabfile = "from fabric import task\n@task\ndef nothing(c): pass\n"
     action = {"kind": "action", "name": "nothing", "type": "fabric", "fabfile": fabfile, "tasks": ["nothing"]}
+    # The installation counts towards the timeout of the first run.
+    action["timeout"] = "5m"
     plane.cli("apply", "-f", "-", stdin=json.dumps(action))
     plane.cli("run", "--action", "nothing", seconds=300)
     plane.kill("p1")
