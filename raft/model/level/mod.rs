@@ -132,3 +132,7 @@ pub const SENT_FILES: u16 = 13;
 pub const UNMEASURED_SERIES: u16 = 13;
 /// A remembered refusal counts with a fixed size, so its sentence can be reworded.
 pub const FREE_WORDING: u16 = 14;
+/// A copy can keep a file's mode and write a secret, and Puppet shows differences only on request.
+pub const PRIVATE_FILES: u16 = 14;
+/// The identity file of a data directory has the level of the log as its schema, so that an older program refuses the directory.
+pub const MARKED_DIRECTORIES: u16 = 14;

@@ -17,9 +17,11 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use rscaler_codec::FormatKind;
+use rscaler_model::level::{FEATURE_LEVEL, MARKED_DIRECTORIES};
 use rscaler_model::secrets;
 use rscaler_model::secrets::{Keyring, SecretBytes};
 use rscaler_model::{Neighbour, PeerId};
@@ -27,6 +29,8 @@ use rscaler_util::durable;
 
 /// The version of the identity file's format. This file is read before any other, so the version is raised only when the whole directory
 /// has to be converted. For formats that the store converts by itself, the version of the checkpoint is raised instead.
+///
+/// From [`MARKED_DIRECTORIES`] on, the file has the feature level of the data in place of this version.
 pub(crate) const IDENTITY_SCHEMA: u16 = 7;
 const NEIGHBOURS_SCHEMA: u16 = 1;
 const IDENTITY_FILE: &str = "identity";
@@ -62,6 +66,15 @@ pub enum Error {
         /// The error of the decoder.
         #[source]
         source: rscaler_codec::Error,
+    },
+    /// A later release has written the data.
+    #[error(
+        "a newer rscaler has written this data, at feature level {level}, and this one knows only level {FEATURE_LEVEL}: \
+         use the newer version, or restore a backup from before the upgrade"
+    )]
+    Newer {
+        /// The feature level of the data.
+        level: u16,
     },
     /// A required file does not exist.
     #[error(
@@ -140,6 +153,8 @@ pub enum Origin {
 pub struct DataDir {
     path: PathBuf,
     _lock: File,
+    /// Held while the identity file is read and written again.
+    writing_identity: Mutex<()>,
 }
 
 impl DataDir {
@@ -166,7 +181,7 @@ impl DataDir {
         create_private_dir(&path.join("tls"))?;
         // Makes the subdirectories private even if they already exist, because other users may be able to enter the data directory itself.
         OWN_DIRS.iter().try_for_each(|dir| make_private(&path.join(dir)))?;
-        Ok(DataDir { path, _lock: lock })
+        Ok(DataDir { path, _lock: lock, writing_identity: Mutex::default() })
     }
 
     pub fn path(&self) -> &Path {
@@ -188,13 +203,40 @@ impl DataDir {
     /// Which peer it belongs to. `None` if it does not belong to a peer yet.
     ///
     /// # Errors
-    /// [`Error::Io`], [`Error::Format`].
+    /// [`Error::Io`], [`Error::Format`], [`Error::Newer`].
     pub fn identity(&self) -> Result<Option<Identity>, Error> {
+        Ok(self.identity_with_schema()?.map(|(identity, _)| identity))
+    }
+
+    fn identity_with_schema(&self) -> Result<Option<(Identity, u16)>, Error> {
         let path = self.path.join(IDENTITY_FILE);
         let Some(bytes) = read(&path)? else { return Ok(None) };
-        rscaler_codec::decode(FormatKind::Identity, IDENTITY_SCHEMA, &bytes)
-            .map(Some)
-            .map_err(|source| Error::Format { path, source })
+        let schema = match rscaler_codec::open(FormatKind::Identity, IDENTITY_SCHEMA, &bytes) {
+            Err(rscaler_codec::Error::UnknownSchema { found, .. }) if found >= MARKED_DIRECTORIES => found,
+            _ => IDENTITY_SCHEMA,
+        };
+        if schema > FEATURE_LEVEL {
+            return Err(Error::Newer { level: schema });
+        }
+        let identity = rscaler_codec::decode(FormatKind::Identity, schema, &bytes)
+            .map_err(|source| Error::Format { path, source })?;
+        Ok(Some((identity, schema)))
+    }
+
+    /// Records that the data has reached a feature level. Programs that know only a lower level then refuse the directory before they
+    /// read or change anything else.
+    ///
+    /// # Errors
+    /// Those of [`DataDir::identity`].
+    pub fn mark_level(&self, level: u16) -> Result<(), Error> {
+        let _writing = self.writing_identity.lock();
+        let level = level.min(FEATURE_LEVEL);
+        match self.identity_with_schema()? {
+            Some((identity, schema)) if level >= MARKED_DIRECTORIES && level > schema => {
+                self.write_identity(&identity, level)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Makes the directory belong to this peer. Save the keyring and the private key first: a directory with an
@@ -203,8 +245,15 @@ impl DataDir {
     /// # Errors
     /// [`Error::Io`].
     pub fn save_identity(&self, identity: &Identity) -> Result<(), Error> {
+        let _writing = self.writing_identity.lock();
+        // A renamed peer keeps its mark. An identity that can't be read is that of the first release, which is being converted.
+        let earlier = self.identity_with_schema().ok().flatten();
+        self.write_identity(identity, earlier.map_or(IDENTITY_SCHEMA, |(_, schema)| schema))
+    }
+
+    fn write_identity(&self, identity: &Identity, schema: u16) -> Result<(), Error> {
         let path = self.path.join(IDENTITY_FILE);
-        let bytes = rscaler_codec::encode(FormatKind::Identity, IDENTITY_SCHEMA, identity)
+        let bytes = rscaler_codec::encode(FormatKind::Identity, schema, identity)
             .map_err(|source| Error::Format { path: path.clone(), source })?;
         write(&path, &bytes)
     }
@@ -419,6 +468,27 @@ mod tests {
         fs::set_permissions(&state, fs::Permissions::from_mode(0o755)).unwrap();
         drop(DataDir::open(dir.path()).unwrap());
         assert_eq!(fs::metadata(&state).unwrap().permissions().mode() & 0o777, 0o700);
+    }
+
+    #[test]
+    fn a_directory_is_marked_with_its_level_and_refused_if_that_is_too_new() {
+        let dir = tempfile::tempdir().unwrap();
+        let data = DataDir::open(dir.path()).unwrap();
+        let file = dir.path().join("identity");
+        let earlier_releases_read_it =
+            || rscaler_codec::open(FormatKind::Identity, IDENTITY_SCHEMA, &fs::read(&file).unwrap()).is_ok();
+        data.save_identity(&identity()).unwrap();
+        data.mark_level(MARKED_DIRECTORIES - 1).unwrap();
+        assert!(earlier_releases_read_it());
+
+        data.mark_level(FEATURE_LEVEL).unwrap();
+        let renamed = Identity { name: "other".to_string(), ..identity() };
+        data.save_identity(&renamed).unwrap();
+        assert!(!earlier_releases_read_it());
+        assert_eq!(data.identity().unwrap(), Some(renamed));
+
+        data.write_identity(&identity(), FEATURE_LEVEL + 1).unwrap();
+        assert!(matches!(data.identity(), Err(Error::Newer { level }) if level == FEATURE_LEVEL + 1));
     }
 
     #[test]

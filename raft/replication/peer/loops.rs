@@ -26,6 +26,7 @@ use rscaler_command::{Command, Rejection};
 use rscaler_handle::shared_state::{Committed, SharedState};
 use rscaler_handle::wall_clock;
 use rscaler_handle::{Engine, EngineError};
+use rscaler_model::level::FEATURE_LEVEL;
 use rscaler_model::secrets::SharedKeyring;
 use rscaler_model::{Fingerprint, LogPosition, PeerId};
 use rscaler_state::{Notice, State};
@@ -83,6 +84,7 @@ impl LoopContext {
         }
         futures.push(Box::pin(Arc::clone(self).announce()));
         futures.push(Box::pin(Arc::clone(self).follow_members()));
+        futures.push(Box::pin(Arc::clone(self).mark_directory()));
         futures.push(Box::pin(Arc::clone(self).ask_about_unknown_peers()));
         futures.push(Box::pin(Arc::clone(self).follow_keys()));
         futures.push(Box::pin(Arc::clone(self).compare()));
@@ -206,6 +208,27 @@ impl LoopContext {
                 biased;
                 () = peers_change(&mut committed) => {}
                 () = wakeups::next(CHECK_INTERVAL) => {}
+            }
+        }
+    }
+
+    /// Marks the data directory with each feature level that the log reaches. It ends at the highest one that this version knows.
+    async fn mark_directory(self: Arc<Self>) {
+        let mut marked = 0;
+        while marked < FEATURE_LEVEL {
+            let level = self.replica.read(State::level_in_log);
+            if level <= marked {
+                wakeups::next(CHECK_INTERVAL).await;
+                continue;
+            }
+            let data = Arc::clone(&self.data);
+            match tokio::task::spawn_blocking(move || data.mark_level(level)).await {
+                Ok(Ok(())) => marked = level,
+                Ok(Err(error)) => {
+                    warn!(error = &error as &dyn std::error::Error, "could not mark the data directory");
+                    tokio::time::sleep(TIMEOUT).await;
+                }
+                Err(_) => return,
             }
         }
     }

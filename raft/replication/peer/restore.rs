@@ -15,12 +15,13 @@ use super::{Error, PeerConfig, PeerSetup, legacy};
 use crate::engine::backup;
 use crate::engine::backup::Piece;
 use crate::engine::consensus::read_state;
-use crate::engine::identity::{ControlPlaneId, Identity, Origin};
+use crate::engine::identity::{self, ControlPlaneId, Identity, Origin};
 use crate::engine::network::certificate;
 use crate::engine::store::wal::Expected;
 use crate::engine::store::{
     Applied, BlockKey, Changes, Fatal, Incoming, MembershipRecord, Opened, Store, StoredMembership, Wanted,
 };
+use rscaler_model::level::FEATURE_LEVEL;
 use rscaler_model::secrets::Keyring;
 use rscaler_model::{Fingerprint, Kind, LogPosition, PeerId, PeerRole};
 use rscaler_state::State;
@@ -98,6 +99,10 @@ async fn restore_into(
         rscaler_state::ownership::await_providers(&mut state);
         state
     };
+    let level = state.level_in_log();
+    if level > FEATURE_LEVEL {
+        return Err(identity::Error::Newer { level }.into());
+    }
     let key = certificate::generate_key()?;
     let keys = *state.keys();
     let held =
@@ -121,6 +126,7 @@ async fn restore_into(
     let name = setup.config.name.clone();
     let identity = Identity { control_plane, peer, name, origin: Origin::Restore };
     data.save_identity(&identity)?;
+    data.mark_level(level)?;
     info!(%control_plane, %peer, "created a new control plane from a backup");
     let closed = tokio::task::spawn_blocking(move || drop((store, wal)));
     let _ = closed.await;

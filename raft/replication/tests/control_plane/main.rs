@@ -784,6 +784,25 @@ async fn what_is_new_is_refused_until_the_last_peer_is_upgraded() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_older_program_refuses_the_directory_and_the_backup() {
+    let fleet = Fleet::start(1, |config| config.feature_level = FEATURE_LEVEL + 1).await;
+    put_new(fleet.peer(1), 1).await.unwrap();
+    wait_for("the mark in the directory", || async {
+        let identity = std::fs::read(fleet.dir(1).join("identity")).unwrap();
+        let opened = rscaler_codec::open(rscaler_codec::FormatKind::Identity, FEATURE_LEVEL, &identity);
+        opened.map(drop).map_err(|error| error.to_string())
+    })
+    .await;
+
+    let backups = fleet.peer(1).backups();
+    let snapshot = backups.snapshot().await.unwrap();
+    let pieces: Result<Vec<Vec<u8>>, _> = backups.pieces(&snapshot).unwrap().collect();
+    let backup = std::io::Cursor::new(pieces.unwrap().concat());
+    let refused = restore(fleet.config(8), &fleet.peer(1).keyring(), backup).await.unwrap_err();
+    assert!(matches!(refused, Error::Identity(identity::Error::Newer { .. })), "{refused:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_peer_starts_from_a_snapshot() {
     let mut fleet = Fleet::with(forgetful);
     fleet.bootstrap().await;

@@ -144,13 +144,38 @@ fn open_sled(dir: &Path, cache_bytes: u64) -> Result<sled::Db, Error> {
                 }
                 std::thread::sleep(Duration::from_millis(20));
             }
-            Ok(Err(sled::Error::Io(error)))
-                if matches!(error.kind(), io::ErrorKind::PermissionDenied | io::ErrorKind::StorageFull) =>
-            {
-                return Err(Error::io(format!("opening {}", dir.display()), error));
-            }
-            Ok(Err(error)) => return Err(Error::corrupt(dir.display().to_string(), error.to_string())),
+            Ok(Err(error)) => return Err(open_error(dir, error)),
             Err(_) => return Err(Error::corrupt(dir.display().to_string(), "sled cannot read it")),
         }
+    }
+}
+
+/// Tells damage from a fault of the machine, such as an exceeded quota or too many open files. After damage, the state is set aside.
+fn open_error(dir: &Path, error: sled::Error) -> Error {
+    // Only sled itself makes errors of these kinds, and never the operating system.
+    use io::ErrorKind::{InvalidData, Other, UnexpectedEof};
+    match error {
+        sled::Error::Io(error) if !matches!(error.kind(), InvalidData | UnexpectedEof | Other) => {
+            Error::io(format!("opening {}", dir.display()), error)
+        }
+        error => Error::corrupt(dir.display().to_string(), error.to_string()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustix::io::Errno;
+
+    use super::*;
+
+    #[test]
+    fn a_fault_of_the_machine_is_no_damage() {
+        let is_damage =
+            |error: io::Error| matches!(open_error("state".as_ref(), error.into()), Error::Corrupt { .. });
+        for fault in [Errno::DQUOT, Errno::MFILE, Errno::NOMEM, Errno::ROFS, Errno::NOSPC, Errno::ACCESS] {
+            assert!(!is_damage(fault.into()), "{fault}");
+        }
+        assert!(is_damage(io::ErrorKind::InvalidData.into()));
+        assert!(is_damage(io::ErrorKind::UnexpectedEof.into()));
     }
 }
