@@ -14,7 +14,7 @@ use tracing::{debug, info, warn};
 
 use super::output::{Allowance, Batch, FIRST_LINGER, LINGER};
 use super::report::{ReportOutcome, Reporter, Reports};
-use super::{Asker, Executor, OutputSink, Prompts, Work, ending};
+use super::{Asker, Executor, OutputSink, Prompts, Work, ending, run_secrets};
 use rscaler_lease::Permit;
 use rscaler_lease::awake;
 use rscaler_metrics::{GaugeGuard, Metrics};
@@ -178,12 +178,16 @@ impl AttemptRunner {
 
     fn work(&self) -> Work {
         let handle = &self.reporter.handle;
+        let output = OutputSink::new();
+        for secret in run_secrets::of_other_steps(handle, &self.task) {
+            output.hide(&secret);
+        }
         Work {
             checkpoint: handle.read(|state| task_facts::checkpoint(state, &self.task)),
             earlier_failure: handle.read(|state| task_facts::earlier_failure(state, &self.task)),
             task: Arc::clone(&self.task),
             action: Arc::clone(&self.action),
-            output: OutputSink::new(),
+            output,
             asker: self.asker(),
             reports: self.reports(),
             cancel: CancellationToken::new(),

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use rscaler_command::{Command, Progress, Reply, TaskReport};
 use rscaler_model::{
-    Actor, Credential, File, Kind, OnExecutorLoss, PauseAction, RetryOn, Spec, Stream, TaskId, TaskState,
-    Value,
+    Actor, CopyAction, Credential, File, Kind, OnExecutorLoss, PauseAction, RetryOn, Spec, Stream, TaskId,
+    TaskState, Value,
 };
 
 use tokio::time::sleep;
@@ -171,6 +171,35 @@ async fn secrets_that_a_command_was_given_are_not_in_its_output() {
     world.ended(task).await;
     assert_eq!(world.output(task, Stream::Stdout), format!("it is ***, ***\n***\n{key}\ndone\n"));
     assert_eq!(world.output(task, Stream::Stderr), "***\n");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
+async fn the_secrets_of_other_steps_are_masked_and_never_become_a_result() {
+    let (_host, world, _dispatching) = world().await;
+    world.put_secret("word", "swordfish").await;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("app.conf");
+    let copy = CopyAction {
+        file: name("word"),
+        to: file.display().to_string(),
+        mode: "0600".to_string(),
+        owner: None,
+        sudo: false,
+        keeps_mode: true,
+        is_secret: true,
+    };
+    let show = command(&format!("echo \"<$(cat {})>\"", file.display()));
+    let write = Action { kind: ActionKind::Copy(copy), ..show.clone() };
+    let pass_on = Action { result: Some("line".to_string()), ..show.clone() };
+    let run = world.run_steps("web01", vec![write, show, pass_on]).await;
+    let tasks = || world.handle.read(|state| state.tasks_of(run));
+    until("the third step", || tasks().len() == 3, tasks).await;
+    let last = world.ended(tasks()[2]).await;
+    assert_eq!(std::fs::read_to_string(file).unwrap(), "swordfish");
+    assert_eq!(world.output(tasks()[1], Stream::Stdout), "<***>\n");
+    assert_eq!(last.state, TaskState::Failed);
+    assert!(last.reason.as_ref().unwrap().contains("`secret: true`"), "{last:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -40,6 +40,7 @@ mod prompts;
 mod puppet;
 mod report;
 mod requirements;
+mod run_secrets;
 mod temporary;
 mod terminal;
 mod tree;

@@ -169,13 +169,18 @@ fn is_number(line: &[u8]) -> bool {
     line.iter().all(u8::is_ascii_digit)
 }
 
-/// A line as programs print it between quotes: as JSON, and in the single quotes of YAML, Python and the shell.
+/// A line as programs print it between quotes: as JSON, in the single quotes of YAML, Python and the shell, and as bash's `export -p`
+/// and `set -x` do. A form that equals the line is harmless.
 fn quoted_forms(line: &[u8]) -> Vec<String> {
-    let Some(line) = str::from_utf8(line).ok().filter(|line| line.contains(['\'', '"', '\\'])) else {
-        return Vec::new();
-    };
+    let Ok(line) = str::from_utf8(line) else { return Vec::new() };
     let escaped = line.replace('\\', r"\\");
-    let mut forms = vec![escaped.replace('"', "\\\""), escaped.replace('\'', r"\'"), escaped];
+    let in_double_quotes = escaped.replace('"', "\\\"");
+    let in_single_quotes = escaped.replace('\'', r"\'");
+    let exported = in_double_quotes.replace('$', r"\$").replace('`', r"\`");
+    // In the C locale, bash prints bytes beyond ASCII in octal.
+    let octal = |byte: u8| if byte.is_ascii() { char::from(byte).to_string() } else { format!("\\{byte:o}") };
+    let traced = in_single_quotes.bytes().map(octal).collect();
+    let mut forms = vec![in_double_quotes, in_single_quotes, exported, traced, escaped];
     forms.extend(["''", r"'\''", r#"'"'"'"#].map(|quote| line.replace('\'', quote)));
     forms
 }
@@ -289,6 +294,14 @@ mod tests {
     fn a_secret_is_hidden_between_quotes_too() {
         let mut secrets = secrets(&[r#"it's "a\b""#]);
         for printed in [r#"it's \"a\\b\""#, r#"it''s "a\b""#, r#"it\'s "a\\b""#, r#"it'"'"'s "a\b""#] {
+            assert_eq!(secrets.clean_text(printed), "***", "{printed}");
+        }
+    }
+
+    #[test]
+    fn a_secret_is_hidden_as_bash_prints_it() {
+        let mut secrets = secrets(&["grün's pass", "pa$$`word"]);
+        for printed in [r"gr\303\274n\'s pass", r"pa\$\$\`word"] {
             assert_eq!(secrets.clean_text(printed), "***", "{printed}");
         }
     }

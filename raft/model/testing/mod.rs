@@ -72,13 +72,7 @@ variants!(pub action_kinds: ActionKind {
         args: values(),
         signature: vec!["int".to_string()],
     }),
-    ActionKind::Copy(_) => ActionKind::Copy(CopyAction {
-        file: name("app.conf"),
-        to: "/etc/app.conf".to_string(),
-        mode: "0640".to_string(),
-        owner: Some("root:app".to_string()),
-        sudo: true,
-    }),
+    ActionKind::Copy(_) => ActionKind::Copy(copy()),
     ActionKind::Fabric(_) => ActionKind::Fabric(FabricAction {
         fabfile: Value::File(name("deploy.py")),
         tasks: vec!["deploy:version=2.5".to_string()],
@@ -86,15 +80,7 @@ variants!(pub action_kinds: ActionKind {
         network: true,
         fab: None,
     }),
-    ActionKind::Puppet(_) => ActionKind::Puppet(PuppetAction {
-        manifest: Value::File(name("site.pp")),
-        modules: vec![name("tomcat.tar.gz")],
-        hiera: Some(name("common.yaml")),
-        facts: [("role".to_string(), "web".to_string())].into(),
-        noop: true,
-        install: true,
-        sudo: true,
-    }),
+    ActionKind::Puppet(_) => ActionKind::Puppet(puppet()),
     ActionKind::Ansible(_) => ActionKind::Ansible(AnsibleAction {
         playbook: Value::File(name("site.yml")),
         files: vec![name("roles.tar.gz")],
@@ -185,6 +171,31 @@ variants!(occasions: Occasion {
     Occasion::Step => Occasion::Step,
     Occasion::GaveUp => Occasion::GaveUp,
 });
+
+fn copy() -> CopyAction {
+    CopyAction {
+        file: name("app.conf"),
+        to: "/etc/app.conf".to_string(),
+        mode: "0640".to_string(),
+        owner: Some("root:app".to_string()),
+        sudo: true,
+        keeps_mode: false,
+        is_secret: false,
+    }
+}
+
+fn puppet() -> PuppetAction {
+    PuppetAction {
+        manifest: Value::File(name("site.pp")),
+        modules: vec![name("tomcat.tar.gz")],
+        hiera: Some(name("common.yaml")),
+        facts: [("role".to_string(), "web".to_string())].into(),
+        noop: true,
+        install: true,
+        sudo: true,
+        diff: false,
+    }
+}
 
 pub fn notification() -> Notification {
     let named = |count| Named { count, nodes: vec![name("web01")] };
@@ -1148,6 +1159,8 @@ pub fn family() -> Vec<Entry> {
         ),
         entries("scaling-with-hold", vec![Scaling { hold: Some((6, Timestamp(9))), ..scaling() }]),
         entries("left-out", machines::left_out()),
+        entries("copy-of-a-secret", vec![CopyAction { keeps_mode: true, is_secret: true, ..copy() }]),
+        entries("puppet-with-differences", vec![PuppetAction { diff: true, ..puppet() }]),
         entries("deploy-check", vec![DeployPart::Check]),
         entries("ec2-address", addresses()),
         entries("choose", choices()),

@@ -51,6 +51,7 @@ variants!(pub tools: Tool {
         noop: true,
         install: false,
         sudo: true,
+        diff: false,
     }),
 });
 

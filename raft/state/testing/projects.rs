@@ -17,6 +17,7 @@ pub fn manifest_in_project() -> ActionKind {
         noop: false,
         install: false,
         sudo: false,
+        diff: false,
     });
     let path = "site.pp".to_string();
     let directory = String::new();

@@ -258,7 +258,15 @@ mod tests {
         let lost = task(&[(1, TaskState::Lost, true)]);
         let command = action(OnExecutorLoss::Fail);
         let file = rscaler_state::testing::name("motd");
-        let copy = CopyAction { file, to: "/etc/motd".into(), mode: "644".into(), owner: None, sudo: false };
+        let copy = CopyAction {
+            file,
+            to: "/etc/motd".into(),
+            mode: "644".into(),
+            owner: None,
+            sudo: false,
+            keeps_mode: false,
+            is_secret: false,
+        };
         let copy = Action { kind: ActionKind::Copy(copy), ..command.clone() };
         for (action, code, expected) in [
             (&copy, INPUT_CUT_OFF, Next::Start),

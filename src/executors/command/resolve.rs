@@ -41,8 +41,8 @@ pub(super) fn request(
     work: &Work,
 ) -> Result<Request, ResolveError> {
     let Work { output, task, .. } = work;
-    // Only the secrets that the script receives are masked in its output. Output that could be the beginning of a secret is
-    // held back for a moment. If other secrets were masked, too, the author of a script could find out how they begin.
+    // Only the secrets of the run are masked in the output. Output that could be the beginning of a secret is held back for a
+    // moment. If all secrets were masked, the author of a script could find out how they begin.
     let text = |value| rscaler_inventory::text_in(handle, task.run, value, |secret| output.hide(secret));
     let mut request = Request::new(text(&action.script)?);
     for arg in &action.args {

@@ -9,13 +9,14 @@ use parking_lot::Mutex;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_model::{Parameter, ScriptOptions, Stream, TaskFile, secrets};
 use rscaler_ssh::exec::{Held, Hold, OutputPiece};
+use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{Connection, Error, Urgency};
 use rscaler_state::{RESULT_BYTES_MAX, RESULT_FILE, result_text};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::history::History;
 use super::{PROBE_EVERY, ScriptAttempt};
-use crate::{Work, ending};
+use crate::{Work, ending, run_secrets};
 
 const STDERR_BYTES_MAX: usize = 64 << 10;
 /// The limit of the copied output. It is larger than a result, because the output includes Puppet's report. It is smaller than a pipe's
@@ -121,13 +122,30 @@ impl ScriptAttempt<'_> {
         }
         if ended.result == EndingResult::Succeeded
             && let Some(printed) = self.whole_stdout(result).await
-            && !self.keep_stdout(Some(printed)).await
         {
-            // Keep the output on the node, because another attempt may have the task now.
-            return ended;
+            if self.has_secret_of_other_step(&printed) {
+                self.delete_held(&result.hold).await;
+                let why = "its result contains a secret of another step, and viewers can read results: give this step `secret: true`";
+                return ending(EndingResult::Failed, ended.exit_code, why);
+            }
+            let mut cleaned = self.work.output.cleaned_stdout(&printed);
+            cleaned.truncate(RESULT_BYTES_MAX + 1);
+            if !self.keep_stdout(Some(cleaned)).await {
+                // Keep the output on the node, because another attempt may have the task now.
+                return ended;
+            }
         }
         self.delete_held(&result.hold).await;
         ended
+    }
+
+    /// Such a result can't be masked, because later steps would then work with a wrong value.
+    fn has_secret_of_other_step(&self, printed: &[u8]) -> bool {
+        let mut secrets = Secrets::default();
+        for secret in run_secrets::of_other_steps(self.executor.handle(), &self.work.task) {
+            secrets.add(&secret);
+        }
+        secrets.clean_alone(printed) != printed
     }
 
     /// Clears the stored result of an earlier try before a script starts. Returns false if the report is refused.
@@ -150,9 +168,7 @@ impl ScriptAttempt<'_> {
         if printed.len() >= COPY_BYTES_MAX {
             return None;
         }
-        let mut cleaned = self.work.output.cleaned_stdout(&printed);
-        cleaned.truncate(RESULT_BYTES_MAX + 1);
-        Some(cleaned)
+        Some(printed)
     }
 
     async fn keep_stdout(&self, printed: Option<Vec<u8>>) -> bool {

@@ -1,6 +1,6 @@
 # Applies a Puppet manifest to this host. Installs Puppet first if it is missing.
 #
-# Arguments: `noop` to only show what would change, `no-install` to fail if Puppet is missing.
+# Arguments: `noop` to only show what would change, `diff` to show the differences in files, `no-install` to fail if Puppet is missing.
 # RSCALER_STDIN_BYTES is the size of stdin, a tar archive with
 #   ruby/          the Ruby programs next to this script
 #   manifest/NAME  the manifest; messages show it as NAME
@@ -12,10 +12,11 @@
 # Exit codes: 0 applied, 1 the manifest is wrong and nothing was changed, 3 Puppet could not be run, 5 it broke off, 4 and 6 some resources
 # failed (6: others were changed), 75 stdin was cut off and the peer must send it again, 143 ended by a signal.
 set -u
-noop='' install=yes
+noop='' diff='' install=yes
 for option in "$@"; do
     case $option in
     noop) noop=noop ;;
+    diff) diff=diff ;;
     no-install) install='' ;;
     esac
 done
@@ -151,7 +152,7 @@ stop_if_ended
 unset GEM_HOME GEM_PATH RUBYLIB RUBYOPT
 cd /
 # shellcheck disable=SC2086
-run $ruby "$dir/ruby/apply.rb" "$dir" $noop
+run $ruby "$dir/ruby/apply.rb" "$dir" $noop $diff
 case $code in
 0 | 1 | 3 | 4 | 6 | 143) exit "$code" ;;
 137) fail "Puppet was killed, perhaps because the host has too little memory. Some resources may have been changed" 5 ;;

@@ -122,7 +122,8 @@ impl Executor<PuppetAction> for PuppetExecutor {
             Ok(None) => return ending(EndingResult::Succeeded, Some(0), ""),
             Err(error) => return error.ending_of_resumable(&work.task),
         };
-        let options = [(action.noop, "noop"), (!action.install || action.noop, "no-install")];
+        let options =
+            [(action.noop, "noop"), (action.diff, "diff"), (!action.install || action.noop, "no-install")];
         let options = options.into_iter().filter(|(is_given, _)| *is_given);
         let command = CommandAction {
             script: Value::Inline(SCRIPT.to_string()),

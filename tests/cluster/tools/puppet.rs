@@ -49,6 +49,7 @@ async fn a_manifest_is_applied_and_its_failures_are_reported() {
     assert_eq!(task["state"], "succeeded", "{output}");
     assert!(!file.exists(), "{output}");
 
+    std::fs::write(&file, "old password\n").unwrap();
     let (task, output) = apply(&plane, "motd", options).await;
     assert_eq!(task["state"], "succeeded", "{output}");
     assert_eq!(std::fs::read_to_string(&file).unwrap(), "role web\n", "{output}");
@@ -56,6 +57,7 @@ async fn a_manifest_is_applied_and_its_failures_are_reported() {
     assert_eq!(results[0]["status"], "changed", "{results:?}");
     assert_eq!(results[0]["subject"], format!("File[{}]", file.display()));
     assert!(!output.contains("rscaler-report") && !output.contains("warning:"), "{output}");
+    assert!(!format!("{output} {results:?}").contains("old password"), "{output} {results:?}");
 
     let failing = "exec { '/bin/false': }\nnotify { 'reached': }";
     let (task, output) = apply(&plane, "fails", json!({ "manifest": failing })).await;
@@ -71,7 +73,7 @@ async fn a_manifest_is_applied_and_its_failures_are_reported() {
 async fn apply_a_site(plane: &Plane, hosts: &[Host; 2]) {
     let fixtures = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/puppet");
     let module = Command::new("tar").args(["-cz", "-C", fixtures, "banner"]).output().unwrap().stdout;
-    let site = json!({"kind": "action", "name": "site", "type": "puppet", "sudo": false, "timeout": "5m",
+    let site = json!({"kind": "action", "name": "site", "type": "puppet", "sudo": false, "timeout": "5m", "diff": true,
                       "manifest": include_str!("../../fixtures/puppet/site.pp"),
                       "modules": ["banner.tar.gz"], "hiera": "common.yaml", "facts": {"role": "web"}});
     let documents = json!([

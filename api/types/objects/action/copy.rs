@@ -2,24 +2,30 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::documents::fields::same_fields;
+use crate::FieldError;
 
-/// Copies a file to a host.
+const MODE_OF_NEW_FILE: &str = "0644";
+const MODE_OF_NEW_SECRET: &str = "0600";
+
+/// Copies a file or a secret to a host.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CopyAction {
-    /// The file to copy: the name of an object of kind `file`.
-    #[schema(value_type = String)]
-    pub file: Name,
+    /// The file to copy: the name of an object of kind `file`. Not with `secret`.
+    #[schema(value_type = Option<String>)]
+    pub file: Option<Name>,
+    /// The secret to write, such as a private key. Not with `file`.
+    #[schema(value_type = Option<String>)]
+    pub secret: Option<Name>,
     /// The path of the file on the host, including its name.
     #[schema(example = "/etc/app.conf")]
     pub to: String,
-    /// The permissions of the file, as for `chmod`.
-    #[serde(default = "default_mode")]
-    #[schema(default = "0644", example = "0644")]
-    pub mode: String,
-    /// The owner and group of the file, as for `chown`. Empty: the user that writes the file.
+    /// The permissions of the file, as for `chmod`. Empty: an existing file keeps its permissions. A new one gets 0644, or 0600 for a
+    /// secret.
+    #[schema(example = "0640")]
+    pub mode: Option<String>,
+    /// The owner and group of the file, as for `chown`. Empty: an existing file keeps them. A new one belongs to the user that writes it.
     #[schema(example = "app:app")]
     pub owner: Option<String>,
     /// Write the file as root, through sudo.
@@ -31,13 +37,35 @@ pub struct CopyAction {
     pub ssh_profile: Option<Name>,
 }
 
-fn default_mode() -> String {
-    "0644".to_string()
+impl CopyAction {
+    pub(super) fn check_source(&self) -> Result<(), FieldError> {
+        if self.file.is_some() == self.secret.is_some() {
+            return Err(FieldError::new("/file", "name either the `file` or the `secret` to copy"));
+        }
+        Ok(())
+    }
 }
 
 impl super::LongTexts for CopyAction {}
 
-same_fields! {
-    CopyAction { file, to, mode, owner, sudo }
-    api_only { ssh_profile }
+impl From<CopyAction> for rscaler_model::CopyAction {
+    fn from(action: CopyAction) -> Self {
+        let CopyAction { file, secret, to, mode, owner, sudo, ssh_profile: _ } = action;
+        let is_secret = secret.is_some();
+        let mode_of_new = if is_secret { MODE_OF_NEW_SECRET } else { MODE_OF_NEW_FILE };
+        // `check_source` refuses a document that has neither.
+        let file = secret.or(file).unwrap_or_else(|| Name::new("none").expect("it has only letters"));
+        let keeps_mode = mode.is_none();
+        let mode = mode.unwrap_or_else(|| mode_of_new.to_string());
+        Self { file, to, mode, owner, sudo, keeps_mode, is_secret }
+    }
+}
+
+impl From<&rscaler_model::CopyAction> for CopyAction {
+    fn from(action: &rscaler_model::CopyAction) -> Self {
+        let rscaler_model::CopyAction { file, to, mode, owner, sudo, keeps_mode, is_secret } = action.clone();
+        let (file, secret) = if is_secret { (None, Some(file)) } else { (Some(file), None) };
+        let mode = if keeps_mode { None } else { Some(mode) };
+        Self { file, secret, to, mode, owner, sudo, ssh_profile: None }
+    }
 }

@@ -282,6 +282,7 @@ impl Document for Action {
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
         match &self.of {
             ActionKind::Ansible(playbook) => playbook.check_variables().map_err(|error| vec![error])?,
+            ActionKind::Copy(copy) => copy.check_source().map_err(|error| vec![error])?,
             ActionKind::DeployNode(deploy) => deploy.check_source().map_err(|error| vec![error])?,
             ActionKind::Email(email) => email.check_addresses()?,
             _ => {}

@@ -8,7 +8,7 @@ use super::in_project::{ScriptSource, is_no_script, no_script};
 use crate::Text;
 use crate::documents::fields::same_fields;
 
-/// Applies a Puppet manifest to a host. The output shows each resource that changed or failed, with its difference. The action's
+/// Applies a Puppet manifest to a host. The output shows each resource that changed or failed. The action's
 /// `timeout` is 5m by default.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -40,6 +40,9 @@ pub struct PuppetAction {
     /// Only show what would change.
     #[serde(default)]
     pub noop: bool,
+    /// Show the differences in changed files. Every viewer can read them, even those of private files.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub diff: bool,
     /// Install Puppet or OpenVox if the host has neither.
     #[serde(default = "yes")]
     #[schema(default = true)]
@@ -76,6 +79,6 @@ impl super::LongTexts for PuppetAction {
 }
 
 same_fields! {
-    PuppetAction { manifest: Text, modules, hiera, facts, noop, install, sudo }
+    PuppetAction { manifest: Text, modules, hiera, facts, noop, diff, install, sudo }
     api_only { ssh_profile, project, path, directory }
 }

@@ -3,7 +3,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Kind, Name, References, Summary, ValidationErrors, stored};
+use crate::{Kind, Name, References, Summary, ValidationErrors, level, stored};
 
 const PATH_BYTES_MAX: usize = 4096;
 const OWNER_BYTES_MAX: usize = 128;
@@ -12,16 +12,22 @@ const OWNER_BYTES_MAX: usize = 128;
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct CopyAction {
-    /// The file object with the content.
+    /// The file or the secret with the content.
     pub file: Name,
     /// The path on the node, including the file name.
     pub to: String,
     /// The file mode, as for `chmod`: three or four octal digits.
     pub mode: String,
-    /// The owner, as for `chown`. `None` for the user who writes the file.
+    /// The owner, as for `chown`. With `None`, an existing file keeps its owner, and a new one belongs to the user who writes it.
     pub owner: Option<String>,
     /// Whether the file is written as root, through sudo.
     pub sudo: bool,
+    /// Whether an existing file keeps its mode, so that `mode` applies only to a new file.
+    #[since(level::PRIVATE_FILES)]
+    pub keeps_mode: bool,
+    /// Whether `file` names a secret.
+    #[since(level::PRIVATE_FILES)]
+    pub is_secret: bool,
 }
 
 impl ActionContent for CopyAction {
@@ -42,7 +48,11 @@ impl ActionContent for CopyAction {
     }
 
     fn refer(&self, references: &mut References) {
-        references.add("/file", Kind::File, &self.file);
+        if self.is_secret {
+            references.add("/secret", Kind::Secret, &self.file);
+        } else {
+            references.add("/file", Kind::File, &self.file);
+        }
     }
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {

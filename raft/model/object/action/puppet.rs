@@ -4,7 +4,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Kind, Name, References, Summary, ValidationErrors, Value, stored};
+use crate::{Kind, Name, References, Summary, ValidationErrors, Value, level, stored};
 
 const MODULES_MAX: usize = 100;
 const FACTS_MAX: usize = 100;
@@ -28,6 +28,9 @@ pub struct PuppetAction {
     pub install: bool,
     /// Whether it runs as root, through sudo.
     pub sudo: bool,
+    /// Whether the output shows the differences in changed files.
+    #[since(level::PRIVATE_FILES)]
+    pub diff: bool,
 }
 
 impl ActionContent for PuppetAction {

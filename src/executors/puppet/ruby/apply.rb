@@ -40,7 +40,8 @@ rescue SystemExit => error
 end
 
 directory = ARGV[0]
-noop = ARGV[1] == 'noop'
+noop = ARGV.include?('noop')
+diff = ARGV.include?('diff')
 output = Output.new
 Lock.new(output)
 report = Report.new(directory, output, noop: noop)
@@ -48,7 +49,7 @@ begin
   load_puppet
   input = Input.new(directory)
   manifest = input.unpack
-  options = Settings.write(directory, input.environment, noop: noop)
+  options = Settings.write(directory, input.environment, noop: noop, diff: diff)
   Dir.chdir(input.environment.start)
   log = Log.new(directory, output, report)
   connect(log, report)

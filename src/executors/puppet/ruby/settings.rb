@@ -11,7 +11,7 @@ module Settings
   FOLDERS = %w[conf code log public run var/state].freeze
 
   # Returns the options for `puppet apply`. Versions that don't know a setting ignore it.
-  def self.write(directory, environment, noop:)
+  def self.write(directory, environment, noop:, diff:)
     FileUtils.mkdir_p(FOLDERS.map { |folder| "#{directory}/#{folder}" })
     File.write("#{directory}/conf/puppet.conf", <<~CONF)
       [main]
@@ -26,7 +26,7 @@ module Settings
       factpath = #{directory}/ruby/facts
       settings_catalog = false
       noop = #{noop}
-      show_diff = true
+      show_diff = #{diff}
       evaltrace = true
       log_level = info
       logdest = rscaler

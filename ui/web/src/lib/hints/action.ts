@@ -39,7 +39,7 @@ export const action: Hints = withRare(RARE, {
       command: "Runs a shell script on each host.",
       pause: "Waits between two steps.",
       "jmx-invoke": "Calls an operation in a JVM, such as a garbage collection.",
-      copy: "Puts a stored file on each host.",
+      copy: "Puts a stored file or a secret on each host.",
       fabric:
         "Runs tasks of a Fabric script on the hosts. Its timeout includes the time that people take to answer its prompts.",
       puppet: "Applies a Puppet manifest to each host. Its default timeout is 5m.",
@@ -143,10 +143,14 @@ export const action: Hints = withRare(RARE, {
   },
   "jmx-invoke:args": { label: "Arguments" },
 
-  "copy:file": "One of the files that are stored in rscaler.",
+  "copy:file": { hint: "One of the files that are stored in rscaler.", isFor: (action) => !action["secret"] },
+  "copy:secret": { hint: "In place of a file, such as for a private key.", isFor: (action) => !action["file"] },
   "copy:to": { label: "Path on the host", hint: "Including the name of the file." },
-  "copy:mode": { label: "Permissions", hint: "As for chmod. With 0600, only the owner can read it." },
-  "copy:owner": "A user, or user:group. If empty, the user who writes the file.",
+  "copy:mode": {
+    label: "Permissions",
+    hint: "As for chmod. If empty, an existing file keeps them, and a new one gets 0644, or 0600 for a secret.",
+  },
+  "copy:owner": "A user, or user:group. If empty, an existing file keeps its owner.",
   "copy:sudo": { label: "Write as root (sudo)" },
 
   "fabric:fabfile": "For Fabric 1, 2 or 3. If it comes from a file or a project, its tasks are offered below.",
@@ -174,6 +178,7 @@ export const action: Hints = withRare(RARE, {
   "puppet:manifest": "",
   "puppet:path": { label: "Path in the project", hint: "A manifest, or a directory of manifests." },
   "puppet:noop": { label: "Only show what would change" },
+  "puppet:diff": { label: "Show the differences in changed files, to every viewer" },
   "puppet:modules": "Stored archives of the modules that the manifest uses.",
   "puppet:hiera": { label: "Hiera data", hint: "A stored YAML file, or an archive that has a hiera.yaml." },
   "puppet:facts": { label: "Extra facts" },
