@@ -4,7 +4,7 @@
 //! both the job and clusters is checked against the start instead: against its cluster, and the targets of the steps that will run.
 
 use rscaler_command::StartJob;
-use rscaler_model::{Arguments, JobChoices, Kind, Name, Place, Run};
+use rscaler_model::{Arguments, JobChoices, Kind, Name, Place, Run, matches_any};
 use rscaler_state::release_reuse::{self, JobEdit};
 use rscaler_state::{State, StepPreview, releases};
 use rscaler_types::{Problem, ResourceRef};
@@ -28,8 +28,11 @@ pub fn may_choose(caller: &Caller, state: &State, job: &Name, cluster: Option<&N
     Err(refusal)
 }
 
-/// Refuses a start with a step that reaches beyond a grant for the job and a cluster.
+/// Refuses a start with a step that reaches beyond a grant for the job and a cluster, or with a ref that a grant for the job does not allow.
 pub fn may_run_steps(caller: &Caller, state: &State, start: &StartJob) -> Result<(), Problem> {
+    if may_choose(&caller.without_jobs(), state, &start.job, start.scope.cluster.as_ref()).is_err() {
+        check_reference(state, &start.job, &start.choices)?;
+    }
     if caller.has_for(state, OPERATE, &job_ref(&start.job)) {
         return Ok(());
     }
@@ -99,10 +102,30 @@ pub(crate) fn check_earlier_run(state: &State, run: &Run) -> Result<(), Problem>
     if job.choices.source.is_some() {
         return check_earlier_release(state, &job.choices, &job.with);
     }
+    check_reference(state, &job.name, &job.choices)?;
     match release_reuse::edit_of_actions(state, run) {
         Some(edit) => Err(outdated(&format!("run {}", run.id), &edit)),
         None => Ok(()),
     }
+}
+
+/// Refuses a ref that the job's `refs` do not name, unless all git projects of the job have it as their own. Anybody may have written
+/// the code of another ref, such as that of a pull request.
+fn check_reference(state: &State, name: &Name, choices: &JobChoices) -> Result<(), Problem> {
+    let Some((job, reference)) = state.job(name).zip(choices.reference.as_ref()) else { return Ok(()) };
+    if matches_any(job.refs.as_deref().unwrap_or_default(), reference) {
+        return Ok(());
+    }
+    let actions = job.steps.iter().filter_map(|step| state.action_of_step(step));
+    let repositories =
+        actions.filter_map(|action| state.project(&action.kind.in_project()?.project)?.git.as_ref());
+    let own_refs = Vec::from_iter(repositories.map(|git| git.reference.as_ref()));
+    if !own_refs.is_empty() && own_refs.iter().all(|own| *own == Some(reference)) {
+        return Ok(());
+    }
+    Err(Problem::forbidden(format!(
+        "a grant for job `{name}` runs only the project's own ref, and those in the job's `refs`: ask an admin to add `{reference:.80}` there"
+    )))
 }
 
 /// Refuses a run with these choices and values if it installs an earlier release that the job could no longer make.

@@ -169,7 +169,13 @@ impl Permit {
     }
 
     /// Like [`Permit::check`], but uses the token's current rights instead of those that it had when the request arrived.
+    /// It also fails if the request is about a host that has been deleted, so that the host's terminals end.
     pub fn check_again(&self, state: &State) -> Result<(), Problem> {
+        if let On::Object(Kind::Node) = self.on
+            && Name::new(&self.parameter).is_ok_and(|node| state.node(&node).is_none())
+        {
+            return Err(Problem::not_found(Kind::Node.noun(), &self.parameter));
+        }
         Permit { caller: caller::refreshed(state, &self.caller)?, ..self.clone() }.check(state)
     }
 }

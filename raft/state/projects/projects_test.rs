@@ -158,9 +158,10 @@ fn a_job_could_make_a_release_again_only_if_it_allows_its_ref() {
     driver.carry_out(1, EndingResult::Succeeded);
     let entry = crate::releases::entry(&driver.state, &name("web"), 1).unwrap();
 
-    let cases: [(&str, Option<&[&str]>, Option<JobEdit>); 4] = [
+    let cases: [(&str, Option<&[&str]>, Option<JobEdit>); 5] = [
         ("dev", Some(&[]), None),
-        ("main", None, None),
+        ("dev", None, None),
+        ("main", None, Some(JobEdit::Reference)),
         ("main", Some(&["d*"]), None),
         ("main", Some(&[]), Some(JobEdit::Reference)),
     ];

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rscaler_command::{Change, Command, Expect};
 use rscaler_handle::Handle;
-use rscaler_model::{Actor, Name, Role, Spec, Token, secrets};
+use rscaler_model::{Actor, Kind, Name, Role, Spec, Token, secrets};
 use rscaler_util::durable;
 use tokio::time::sleep;
 use tracing::warn;
@@ -57,17 +57,29 @@ pub(super) async fn grant_requests(handle: Handle, data_dir: PathBuf, peer_name:
 }
 
 async fn grant(handle: &Handle, data_dir: &Path, peer_name: &str) -> anyhow::Result<()> {
-    // Use a separate name and leave the token `admin` unchanged, because programs may use it.
     let name = Name::new(&format!("admin-of-peer-{}", handle.local()))?;
     let text = secrets::random_token()?;
     let description = format!("requested with access to the data directory of peer {peer_name}");
     // Submit the change as a client, so that it appears in the audit trail.
-    let put = put(handle, name.clone(), &text, description, Expect::Any);
-    handle.submit(Actor::Token(name.clone()), Command::Configure(vec![put])).await?;
+    let mut changes = vec![put(handle, name.clone(), &text, description, Expect::Any)];
+    for earlier in tokens_on_disk(handle).into_iter().filter(|earlier| *earlier != name) {
+        changes.push(Change::Delete { kind: Kind::Token, name: earlier, expect: Expect::Any });
+    }
+    handle.submit(Actor::Token(name.clone()), Command::Configure(changes)).await?;
     durable::write(&data_dir.join(FILE), format!("{text}\n").as_bytes())?;
     std::fs::remove_file(data_dir.join(REQUEST_FILE))?;
     warn!(token = %name, "a new admin token was requested on this machine, and is in {FILE}");
     Ok(())
+}
+
+/// The tokens that this peer has written to [`FILE`]. On the first peer, that includes the control plane's first token.
+fn tokens_on_disk(handle: &Handle) -> Vec<Name> {
+    let peer = handle.local().0.to_string();
+    handle.read(|state| {
+        let tokens = state.objects_of(Kind::Token);
+        let own = tokens.filter(|(_, token)| token.meta.labels.get(Token::PEER_LABEL) == Some(&peer));
+        own.map(|(name, _)| name.clone()).collect()
+    })
 }
 
 fn put(handle: &Handle, name: Name, text: &str, description: String, expect: Expect) -> Change {

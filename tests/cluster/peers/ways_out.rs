@@ -31,7 +31,7 @@ async fn access_to_the_data_directory_gives_an_admin_token_and_the_audit_trail_s
     plane.token = tokens.pop().unwrap();
     assert_eq!(plane.get("whoami").await.unwrap_err().0, 401, "the second one has replaced it");
     plane.token = first;
-    plane.get("whoami").await.expect("programs may use the first token");
+    assert_eq!(plane.get("whoami").await.unwrap_err().0, 401, "it was in the same file");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -37,8 +37,8 @@ pub(super) fn endpoints() -> Vec<Endpoint> {
                  have changed the object since then, nothing is applied, and the answer is 409 with the fields that differ. So \
                  a document with `version` 0 can only create its object. With \
                  `dry_run`, nothing is changed, and the answer has the differences. With `prune`, objects that no document names \
-                 are deleted; users, tokens, groups, identity providers, mutes that have not ended, and hosts \
-                 that the control plane has launched are never deleted, and secrets only if the documents contain secrets. Hosts \
+                 are deleted; users, tokens, groups, identity providers, secrets, mutes that have not ended, and hosts \
+                 that the control plane has launched are never deleted. Hosts \
                  from an inventory or a tag stay while their cluster follows that.",
             )
             .query("dry_run", "`true`: only return what would change.")
@@ -260,7 +260,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
 }
 
 /// Deletes all objects that no document names. Users, tokens, groups and identity providers are never deleted, so that an incomplete file locks
-/// nobody out. Secrets and backup plans are deleted only if the documents contain some of their kind. Nodes
+/// nobody out. Nor are secrets. Backup plans are deleted only if the documents contain one. Nodes
 /// whose machine was launched by the control plane, or by the one that it was restored from, belong to a cluster's scaling, not to the documents.
 fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> Vec<Change> {
     let named: BTreeSet<(Kind, &Name)> =
@@ -270,7 +270,9 @@ fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> 
             .into_iter()
             .filter(|kind| match kind {
                 kind if kind.is_of_access() => false,
-                Kind::Secret | Kind::BackupPlan => wanted.iter().any(|document| document.kind == *kind),
+                // A secret may exist nowhere else, and files rarely list all of them.
+                Kind::Secret => false,
+                Kind::BackupPlan => wanted.iter().any(|document| document.kind == *kind),
                 _ => true,
             })
             .flat_map(|kind| state.objects_of(kind).map(move |(name, object)| (kind, name, object)))

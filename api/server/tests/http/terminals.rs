@@ -105,6 +105,16 @@ async fn connections_to_nodes_end_with_the_rights_of_their_caller_and_with_the_p
 }
 
 #[tokio::test]
+async fn a_terminal_ends_with_its_host() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let mut socket = open(terminal(&fixture, OPERATOR)).await;
+    next(&mut socket).await;
+    assert_eq!(fixture.send(Method::DELETE, "/api/v1/nodes/web01", json!(null)).await.status, 204);
+    assert_eq!(end(&mut socket).await["reason"], "there is no host `web01`");
+}
+
+#[tokio::test]
 async fn connections_to_nodes_are_refused_with_a_reason() {
     let fixture = start().await;
     fixture.seed().await;

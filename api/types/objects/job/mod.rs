@@ -44,7 +44,8 @@ pub struct Job {
     #[serde(default)]
     #[schema(default = "queue")]
     pub overlap: JobOverlap,
-    /// The refs that a start may choose for its projects, such as `v*`. Absent: all. An empty list: none.
+    /// The refs that a start may choose for its projects, such as `v*`. An empty list: none. Absent: all for operators, but only the
+    /// project's own under a grant for the job.
     pub refs: Option<Vec<String>>,
     /// The receivers (email or webhook actions) to notify when a step waits for approval, or a run started by the webhook fails.
     /// Absent: the default receivers from the settings. An empty list: nobody is notified.

@@ -154,12 +154,11 @@ fn values_of(action: &Action, given: &Arguments) -> Arguments {
     values
 }
 
-/// Whether the job's `refs` allow the git ref that the release came from. A release stores only its commit, so the ref is looked up in
-/// the run that first made the release.
+/// Whether the release came from its project's own git ref, or from one that the job's `refs` name. A release stores only its commit, so
+/// the ref is looked up in the run that first made the release.
 fn allows_reference(state: &State, job: &Job, entry: &HistoryEntry) -> bool {
-    let Some((allowed, commit)) = job.refs.as_ref().zip(entry.release.reference.as_ref()) else {
-        return true;
-    };
+    let Some(commit) = &entry.release.reference else { return true };
+    let allowed = job.refs.as_deref().unwrap_or_default();
     if matches_any(allowed, commit) {
         return true;
     }

@@ -235,3 +235,31 @@ async fn no_other_grant_starts_a_job_that_has_no_cluster() {
         expect(&fixture, &other, cases).await;
     }
 }
+
+#[tokio::test]
+async fn a_job_token_runs_only_the_projects_own_ref_and_those_that_the_job_names() {
+    let fixture = start().await;
+    fixture
+        .apply(
+            r#"
+{kind: cluster, name: web}
+---
+{kind: project, name: shop, repository: "https://git.example.org/shop.git", ref: main}
+---
+{kind: action, name: site, type: puppet, project: shop, path: site.pp}
+---
+{kind: job, name: ship, cluster: web, steps: [{action: site, target: cluster}]}
+"#,
+        )
+        .await;
+    let ci = token(&fixture, "ci", json!({"jobs": ["ship"]})).await;
+    let of_cluster = token(&fixture, "team", json!({"clusters": ["web"]})).await;
+    let at = |reference: &str, status| (SHIP, json!({"ref": reference}), status);
+    expect(&fixture, &of_cluster, vec![at("proposal", 202)]).await;
+    let retry = ("POST runs/1/retry", json!({}), 403);
+    expect(&fixture, &ci, vec![retry, at("proposal", 403), at("refs/pull/1/head", 403), at("main", 202)])
+        .await;
+
+    expect(&fixture, ADMIN, vec![("PATCH jobs/ship", json!({"refs": ["v*"]}), 200)]).await;
+    expect(&fixture, &ci, vec![at("v2", 202), at("proposal", 403)]).await;
+}

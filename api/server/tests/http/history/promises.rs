@@ -6,7 +6,7 @@ use super::{last_change, seeded, undo, why_unchanged};
 use crate::support::start;
 
 #[tokio::test]
-async fn secrets_and_backup_plans_are_pruned_only_if_the_file_has_their_kind() {
+async fn secrets_are_never_pruned_and_backup_plans_only_if_the_file_has_one() {
     let fixture = start().await;
     let secret = |name: &str| json!({"kind": "secret", "name": name, "value": "hush"});
     let plan = |name: &str| json!({"kind": "backup-plan", "name": name, "every": "1d"});
@@ -16,7 +16,7 @@ async fn secrets_and_backup_plans_are_pruned_only_if_the_file_has_their_kind() {
         [(json!([{"kind": "cluster", "name": "web"}]), "old"), (json!([secret("new"), plan("new")]), "new")]
     {
         assert_eq!(fixture.post("/api/v1/apply?prune=true", file).await.status, 200);
-        assert_eq!(fixture.get("/api/v1/secrets").await.each("name"), [expected]);
+        assert_eq!(fixture.get("/api/v1/secrets/old").await.status, 200);
         assert_eq!(fixture.get("/api/v1/backup-plans").await.each("name"), [expected]);
     }
 }

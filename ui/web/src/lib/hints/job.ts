@@ -40,7 +40,7 @@ export const job: Hints = {
   overlap: { label: "If an earlier run has not ended", hint: "If empty, the new run waits.", options: JOB_OVERLAP },
   refs: {
     label: "Allowed git branches and tags",
-    hint: "For git projects, such as main or v*. If empty, any branch or tag can be chosen, and so any code can run.",
+    hint: "For git projects, such as main or v*. If empty, operators can choose any, and the job's tokens only the project's own.",
   },
   notify: {
     label: "Notify",

@@ -98,7 +98,7 @@ function JobForm({ edited, form }: FormProps) {
   );
 }
 
-/** Without a value, a start may choose any ref; with an empty list, none. */
+/** Without a value, an operator may choose any ref; with an empty list, none. */
 function Refs({ field, state }: { field: Field; state: FormState }) {
   const { refs } = state.value;
   const isNone = Array.isArray(refs) && refs.length === 0;
