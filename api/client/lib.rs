@@ -19,6 +19,7 @@ mod stall;
 mod stream;
 mod trust;
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -166,6 +167,7 @@ pub struct Builder {
     token: Option<String>,
     trust: Trust,
     retry_timeout: Option<Duration>,
+    allows_plain_http: bool,
 }
 
 impl Builder {
@@ -187,6 +189,12 @@ impl Builder {
         self
     }
 
+    /// Allows `http://` beyond loopback, where others may read the token and all other requests and answers.
+    pub fn allow_plain_http(mut self) -> Builder {
+        self.allows_plain_http = true;
+        self
+    }
+
     /// How long a request is repeated while no peer can take it, by default 15 s.
     pub fn retry_timeout(mut self, timeout: Duration) -> Builder {
         self.retry_timeout = Some(timeout);
@@ -196,7 +204,7 @@ impl Builder {
     /// Creates the client. It sends nothing yet.
     ///
     /// # Errors
-    /// [`Error::Config`] if a URL, the token or a trusted certificate is not valid.
+    /// [`Error::Config`] if a URL, the token or a trusted certificate is not valid, or if a URL would send credentials unencrypted.
     pub fn build(self) -> Result<Client, Error> {
         if self.endpoints.is_empty() {
             return Err(Error::Config(
@@ -211,6 +219,13 @@ impl Builder {
                 .ok_or_else(|| {
                     Error::Config(format!("`{text}` is not the URL of a peer: write https://host:port"))
                 })?;
+            if !self.allows_plain_http && is_readable_on_the_way(&url) {
+                return Err(Error::Config(format!(
+                    "{} would send your token or password unencrypted: write https://. If a proxy on a trusted network takes only \
+                     plain HTTP, add --allow-http, or set RSCALER_ALLOW_HTTP=true",
+                    url.origin().ascii_serialization()
+                )));
+            }
             endpoints.push(url.as_str().trim_end_matches('/').to_string());
         }
         let mut headers = HeaderMap::new();
@@ -238,6 +253,16 @@ impl Builder {
             retry_timeout: self.retry_timeout.unwrap_or(Duration::from_secs(15)),
         })
     }
+}
+
+/// Whether requests to this URL leave the machine without TLS. Only `localhost` counts as a name of loopback, because DNS decides the others.
+fn is_readable_on_the_way(url: &reqwest::Url) -> bool {
+    let host = url.host_str().unwrap_or_default();
+    let address = host.trim_matches(['[', ']']).parse::<IpAddr>().map(|address| address.to_canonical());
+    // The unspecified address, such as 0.0.0.0, also leads to this machine.
+    let is_local =
+        host == "localhost" || address.is_ok_and(|address| address.is_loopback() || address.is_unspecified());
+    url.scheme() == "http" && !is_local
 }
 
 /// Sends requests to the peers of one control plane. Cheap to clone.
@@ -640,6 +665,24 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+
+    #[test]
+    fn plain_http_is_for_loopback_unless_it_is_allowed() {
+        let client = |url: &str| Client::builder().endpoint("http://127.0.0.1:7700").endpoint(url);
+        for safe in ["https://192.0.2.7", "http://LOCALHOST:7700", "http://127.1.2.3", "http://[::1]:7700"] {
+            assert!(client(safe).build().is_ok(), "{safe}");
+        }
+        for exposed in [
+            "http://192.0.2.7:7700",
+            "HTTP://ada:hunter2@peer1",
+            "http://localhost.example.org",
+            "http://[2001:db8::1]",
+        ] {
+            let refusal = client(exposed).build().unwrap_err().to_string();
+            assert!(refusal.contains("--allow-http") && !refusal.contains("hunter2"), "{refusal}");
+            assert!(client(exposed).allow_plain_http().build().is_ok(), "{exposed}");
+        }
+    }
 
     #[tokio::test]
     async fn an_answer_that_is_too_large_is_asked_for_once() {

@@ -37,6 +37,9 @@ fn builder(context: Context) -> Result<Builder, Failure> {
         None => Trust::default(),
     };
     let mut builder = rscaler_client::Client::builder().trust(trust);
+    if context.allow_http {
+        builder = builder.allow_plain_http();
+    }
     for url in context.api.split(',').map(str::trim).filter(|url| !url.is_empty()) {
         builder = builder.endpoint(url);
     }

@@ -35,6 +35,9 @@ pub struct Where {
     /// them [env: RSCALER_CA]
     #[arg(long, global = true, value_name = "FILES", help_heading = HEADING)]
     ca: Option<String>,
+    /// Allow http:// beyond loopback, which sends the token unencrypted [env: RSCALER_ALLOW_HTTP=true]
+    #[arg(long, global = true, help_heading = HEADING)]
+    allow_http: bool,
     /// Context to use, from the context file [env: RSCALER_CONTEXT]
     #[arg(long, global = true, value_name = "NAME", help_heading = HEADING, add = complete::contexts())]
     context: Option<String>,
@@ -53,6 +56,9 @@ pub struct Context {
     /// The user whose login created the token, if there was a login.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
+    /// Whether `api` may have `http://` beyond loopback.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_http: bool,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -78,7 +84,7 @@ pub enum ContextCommand {
         #[arg(add = complete::contexts())]
         name: String,
     },
-    /// Save the given --api, --token and --ca as a context, and switch to it
+    /// Save the given --api, --token, --ca and --allow-http as a context, and switch to it
     Set {
         /// The name of the context
         name: String,
@@ -192,6 +198,12 @@ impl Where {
         self.flag_or_variable(&self.ca, "RSCALER_CA")
     }
 
+    /// Whether the flag or the environment variable allows `http://` beyond loopback.
+    pub fn allows_http(&self) -> bool {
+        let variable = self.flag_or_variable(&None, "RSCALER_ALLOW_HTTP");
+        self.allow_http || variable.is_some_and(|value| ["true", "1"].contains(&value.trim()))
+    }
+
     /// Returns the name of the context that the flag or the environment variable gives.
     pub(crate) fn context(&self) -> Option<String> {
         given(&self.context, "RSCALER_CONTEXT")
@@ -213,13 +225,21 @@ impl Where {
 
     /// Replaces the values of a context by those from flags and environment.
     fn over(&self, named: Context) -> Result<Context, Failure> {
+        // A context allows plain HTTP only for its own peers.
+        let allow_http = self.allows_http() || named.allow_http && !self.names_other_peers(Some(&named));
         let api = self.api().or((!named.api.is_empty()).then_some(named.api)).ok_or_else(|| {
             Failure::Usage(
                 "no peer is known: give --api, set RSCALER_API (such as http://127.0.0.1:7700), or use a context"
                     .to_string(),
             )
         })?;
-        Ok(Context { api, token: self.token().or(named.token), ca: self.ca().or(named.ca), user: named.user })
+        Ok(Context {
+            api,
+            token: self.token().or(named.token),
+            ca: self.ca().or(named.ca),
+            user: named.user,
+            allow_http,
+        })
     }
 }
 
@@ -383,7 +403,13 @@ pub(crate) fn run(at: &Where, format: Format, command: &ContextCommand) -> Done 
             let api = at
                 .api()
                 .ok_or_else(|| Failure::Usage("give --api as well, or set RSCALER_API".to_string()))?;
-            let mut context = Context { api, token: at.token(), ca: at.ca().map(absolute), user: None };
+            let mut context = Context {
+                api,
+                token: at.token(),
+                ca: at.ca().map(absolute),
+                user: None,
+                allow_http: at.allows_http(),
+            };
             if let Some(old) = file.contexts.remove(name)
                 && *keep_login
             {

@@ -82,10 +82,13 @@ pub fn print_line(text: &str) -> Done {
     bytes((text + "\n").as_bytes())
 }
 
-/// Writes to standard output. If the pipe is closed, the program ends without a message, as other tools do.
+/// Writes to standard output. A file or a pipe gets the bytes as they are, and a terminal gets them [as text](for_terminal). If the pipe
+/// is closed, the program ends without a message, as other tools do.
 pub(crate) fn bytes(bytes: &[u8]) -> Done {
     let mut out = std::io::stdout().lock();
-    match out.write_all(bytes).and_then(|()| out.flush()) {
+    let written =
+        if out.is_terminal() { out.write_all(for_terminal(bytes).as_bytes()) } else { out.write_all(bytes) };
+    match written.and_then(|()| out.flush()) {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Err(Failure::Status(0)),
         other => Ok(other?),
     }
@@ -174,6 +177,12 @@ pub fn printable(text: &str) -> String {
             shown
         })
         .collect()
+}
+
+/// Escapes everything in a host's output that could control a terminal. Colours stay, and so do carriage returns, which progress bars need.
+pub(crate) fn for_terminal(bytes: &[u8]) -> String {
+    let text = String::from_utf8_lossy(bytes);
+    Vec::from_iter(text.split('\r').map(printable_with_colours)).join("\r")
 }
 
 /// Like `printable`, but keeps the codes that set colours (SGR).

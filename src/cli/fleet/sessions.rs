@@ -82,9 +82,7 @@ pub(crate) async fn sessions(client: &Client, format: Format, command: SessionsC
             list.print(format, &options, read).await.map(|_| ())
         }
         SessionsCommand::Play { id, speed } => play(&recording(client, id).await?, speed).await,
-        SessionsCommand::Export { id } => {
-            Ok(std::io::stdout().write_all(recording(client, id).await?.as_bytes())?)
-        }
+        SessionsCommand::Export { id } => crate::output::bytes(recording(client, id).await?.as_bytes()),
         SessionsCommand::Close { ids } => {
             for_each(&ids, async |id| {
                 Ok(client.cancel_run(id).await.map(|_| eprintln!("closing session {id}"))?)

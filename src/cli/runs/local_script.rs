@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use clap::{Args, ValueHint};
-use rscaler_archive::{Entry, EntryKind, pack};
+use rscaler_archive::{Entry, pack};
 use rscaler_client::Client;
 use rscaler_model::Piece;
 use rscaler_types::{Kind, SentScript};
@@ -14,14 +14,11 @@ use serde_json::{Value, json};
 
 use crate::failure::Failure;
 use crate::objects::change;
-use crate::objects::projects::ignored::{Ignored, is_ignored_directory};
-use crate::objects::projects::{push, size};
-use crate::output;
+use crate::objects::projects::ignored::{Ignored, in_a_row, is_ignored_directory, sent_files};
+use crate::objects::projects::push;
 
 /// The default timeout. It is long because a person may answer the script's prompts, and a peer may have to install its tool first.
 const TIMEOUT: &str = "1h";
-/// How many paths a message names.
-const NAMED_MAX: usize = 20;
 /// The mode bit of directories such as `/tmp`, which all users share.
 const STICKY: u32 = 0o1000;
 
@@ -98,7 +95,7 @@ impl LocalScript {
         for path in &self.send {
             named.push(below(&root, path)?);
         }
-        let is_alone = self.directory.is_none() && (is_shared(&root)? || is_ignored_directory(&root));
+        let is_alone = self.directory.is_none() && (is_shared(&root)? || is_ignored_directory(&root)?);
         let Listing { entries, left_out } = list(&root, &named, is_alone)?;
         if let Some(link) = rscaler_archive::links_to_outside(&entries).first() {
             return Err(io::Error::other(format!(
@@ -120,13 +117,7 @@ impl LocalScript {
                 in_a_row(left_out.iter())
             );
         }
-        let (count, bytes) = rscaler_archive::totals(&entries);
-        let paths = entries
-            .iter()
-            .filter(|entry| !matches!(entry.kind, EntryKind::Directory))
-            .map(|entry| &entry.path);
-        let noun = if count == 1 { "file" } else { "files" };
-        eprintln!("{count} {noun} from {}, {}: {}", root.display(), size(bytes), in_a_row(paths));
+        eprintln!("{}", sent_files(&root, &entries));
         Ok(Files { script, pieces })
     }
 
@@ -214,7 +205,7 @@ fn is_shared(directory: &Path) -> io::Result<bool> {
 
 /// Lists the `named` entries below `root`. Unless the script is sent alone, it also lists all entries that Git does not ignore.
 fn list(root: &Path, named: &[PathBuf], is_alone: bool) -> io::Result<Listing> {
-    let mut ignored = if is_alone { None } else { Some(Ignored::in_checkout(root)?) };
+    let mut ignored = if is_alone { None } else { Some(Ignored::below(root)?) };
     let mut ignored_directories: Vec<PathBuf> = Vec::new();
     let mut left_out = Vec::new();
     let entries = pack::list(root, |path| {
@@ -222,9 +213,7 @@ fn list(root: &Path, named: &[PathBuf], is_alone: bool) -> io::Result<Listing> {
             return Ok(true);
         }
         let is_ignored = match &mut ignored {
-            Some(ignored) => {
-                ignored.has(path)? || ignored_directories.iter().any(|above| path.starts_with(above))
-            }
+            Some(ignored) => ignored.has(path)?,
             None => true,
         };
         // The script may be a directory. Naming it as the script does not send the files in it that Git ignores.
@@ -245,18 +234,11 @@ fn list(root: &Path, named: &[PathBuf], is_alone: bool) -> io::Result<Listing> {
     Ok(Listing { entries, left_out })
 }
 
-fn in_a_row<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> String {
-    let paths = Vec::from_iter(paths.map(|path| output::printable(&path.display().to_string())));
-    let (named, others) = paths.split_at(paths.len().min(NAMED_MAX));
-    match others.len() {
-        0 => named.join(", "),
-        more => format!("{} and {more} more", named.join(", ")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use rscaler_archive::EntryKind;
+
     use super::*;
 
     #[test]
@@ -267,7 +249,6 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "needs clients"]
     fn what_git_ignores_is_sent_only_if_it_is_named() {
         let root = tempfile::tempdir().unwrap();
         for path in

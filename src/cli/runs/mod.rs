@@ -17,8 +17,6 @@ pub(super) mod run;
 pub(super) mod schedules;
 pub(super) mod verdict;
 
-use std::io::Write;
-
 use clap::{Args, Subcommand};
 use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
 use rscaler_model::Timestamp;
@@ -620,7 +618,7 @@ pub(crate) async fn tasks(client: &Client, format: Format, command: TasksCommand
         }
         TasksCommand::Show { ids } => print_each(format, &ids, async |id| client.task(id).await).await,
         TasksCommand::Output { id, stream: stream @ Some(_), .. } => {
-            Ok(std::io::stdout().write_all(&client.output_text(id, stream).await?)?)
+            output::bytes(&client.output_text(id, stream).await?)
         }
         TasksCommand::Output { id, follow: true, streams, .. } => {
             follow::follow_task(client, id, None, streams).await
@@ -651,9 +649,7 @@ pub(crate) async fn tasks(client: &Client, format: Format, command: TasksCommand
         TasksCommand::Files { id, name: None } => {
             output::items(format, &client.task_files(id).await?, FILE_COLUMNS)
         }
-        TasksCommand::Files { id, name: Some(name) } => {
-            Ok(std::io::stdout().write_all(&client.task_file(id, &name).await?)?)
-        }
+        TasksCommand::Files { id, name: Some(name) } => output::bytes(&client.task_file(id, &name).await?),
         TasksCommand::Cancel { ids } => {
             for_each(&ids, async |id| {
                 Ok(client.cancel_task(id).await.map(|_| eprintln!("cancelling task {id}"))?)

@@ -10,6 +10,10 @@ use rustix::fs::{FileType, fstat};
 use crate::failure::Done;
 use crate::output::{self, printable_with_colours};
 
+const ESCAPE: u8 = 0x1b;
+/// The longest unfinished colour code that is held back.
+const UNFINISHED_BYTES_MAX: usize = 64;
+
 // The option of all commands that print the output of tasks.
 #[derive(Args, Clone, Copy, Default, Debug)]
 pub struct Streams {
@@ -18,8 +22,8 @@ pub struct Streams {
     separate_stderr: bool,
 }
 
-/// Without a prefix, the bytes are written as they are, as `ssh` does. With several hosts, each line gets its host as a prefix;
-/// then whole lines are written, and control characters that could forge the line of another host are escaped on a terminal.
+/// Without a prefix, a file or a pipe gets the bytes as they are. With several hosts, whole lines are written, each with its host as a
+/// prefix. On a terminal, control characters are escaped in both cases.
 pub(super) struct Printer<'a> {
     task: u64,
     bytes: TaskOutput,
@@ -35,8 +39,10 @@ pub(super) struct Printer<'a> {
 struct Channel {
     to: Stream,
     transcript: Transcript,
-    /// The beginning of a line whose end has not arrived yet.
+    /// The beginning of a line, a character or a colour code whose end has not arrived yet.
     pending: Vec<u8>,
+    /// Whether output without a prefix may have changed the terminal's colours.
+    has_colours: bool,
 }
 
 impl<'a> Printer<'a> {
@@ -70,12 +76,7 @@ impl<'a> Printer<'a> {
 
     pub(super) fn finish(mut self) -> Done {
         for channel in std::iter::once(&mut self.out).chain(&mut self.err) {
-            if let Some(prefix) = self.prefix
-                && !channel.pending.is_empty()
-            {
-                channel.pending.push(b'\n');
-                channel.write_lines(prefix, &channel.pending)?;
-            }
+            channel.finish(self.prefix)?;
         }
         if self.out.transcript.has_gaps() {
             warn_of_gaps(
@@ -89,27 +90,52 @@ impl<'a> Printer<'a> {
 
 impl Channel {
     fn new(to: Stream, only: Option<Stream>) -> Channel {
-        Channel { to, transcript: Transcript::new(0, only), pending: Vec::new() }
+        Channel { to, transcript: Transcript::new(0, only), pending: Vec::new(), has_colours: false }
     }
 
     fn print(&mut self, output: &Output, prefix: Option<&str>, tail: Option<usize>) -> Done {
         let text = self.transcript.push(output);
         let text = tail.map_or(&text[..], |count| last_lines(&text, count));
-        let Some(prefix) = prefix else { return self.write(text) };
+        if prefix.is_none() && !self.is_terminal() {
+            return self.write(text);
+        }
         self.pending.extend_from_slice(text);
+        let Some(prefix) = prefix else {
+            self.has_colours |= text.contains(&ESCAPE);
+            let rest = self.pending.split_off(complete_length(&self.pending));
+            let complete = std::mem::replace(&mut self.pending, rest);
+            return self.write(&complete);
+        };
         let Some(end) = self.pending.iter().rposition(|byte| *byte == b'\n') else { return Ok(()) };
         let rest = self.pending.split_off(end + 1);
         let lines = std::mem::replace(&mut self.pending, rest);
         self.write_lines(prefix, &lines)
     }
 
-    fn write_lines(&self, prefix: &str, lines: &[u8]) -> Done {
-        let is_terminal = if self.to == Stream::Stdout {
+    fn finish(&mut self, prefix: Option<&str>) -> Done {
+        match prefix {
+            Some(_) if self.pending.is_empty() => Ok(()),
+            Some(prefix) => {
+                self.pending.push(b'\n');
+                self.write_lines(prefix, &self.pending)
+            }
+            None => {
+                self.write(&self.pending)?;
+                if self.has_colours { self.write(b"\x1b[0m") } else { Ok(()) }
+            }
+        }
+    }
+
+    fn is_terminal(&self) -> bool {
+        if self.to == Stream::Stdout {
             std::io::stdout().is_terminal()
         } else {
             std::io::stderr().is_terminal()
-        };
-        if is_terminal {
+        }
+    }
+
+    fn write_lines(&self, prefix: &str, lines: &[u8]) -> Done {
+        if self.is_terminal() {
             return self.write(for_terminal(prefix, lines).as_bytes());
         }
         let mut out = Vec::new();
@@ -125,9 +151,26 @@ impl Channel {
             return output::bytes(bytes);
         }
         // Ignore errors, so that standard output continues even if standard error is closed.
-        let _ = std::io::stderr().write_all(bytes);
+        let _ = if self.is_terminal() {
+            std::io::stderr().write_all(output::for_terminal(bytes).as_bytes())
+        } else {
+            std::io::stderr().write_all(bytes)
+        };
         Ok(())
     }
+}
+
+/// The length of `bytes` without an unfinished character or colour code at the end. Either would be escaped if it were written now.
+fn complete_length(bytes: &[u8]) -> usize {
+    let tail = bytes.len().saturating_sub(UNFINISHED_BYTES_MAX);
+    let is_unfinished = |start: &usize| match &bytes[*start..] {
+        [ESCAPE] => true,
+        [ESCAPE, b'[', code @ ..] => code.iter().all(|byte| b"0123456789;:".contains(byte)),
+        rest => {
+            str::from_utf8(rest).is_err_and(|error| error.valid_up_to() == 0 && error.error_len().is_none())
+        }
+    };
+    (tail..bytes.len()).find(is_unfinished).unwrap_or(bytes.len())
 }
 
 /// Returns the output with the chunks of standard output emptied. They are not removed, because a transcript treats a missing chunk as a
@@ -219,6 +262,17 @@ mod tests {
         {
             assert_eq!(last_lines(text.as_bytes(), count), tail.as_bytes());
         }
+    }
+
+    #[test]
+    fn output_without_a_prefix_stays_text_wherever_it_is_cut() {
+        let printed = "\x1b]0;title\x07\x1b[2J\u{9b}1A\x1b[1;31maño 🚀\r\n10%\r".as_bytes();
+        let shown = "\\u{1b}]0;title\\u{7}\\u{1b}[2J\\u{9b}1A\x1b[1;31maño 🚀\r\n10%\r";
+        for cut in 0..=printed.len() {
+            let (first, second) = printed.split_at(complete_length(&printed[..cut]));
+            assert_eq!(output::for_terminal(first) + &output::for_terminal(second), shown, "{cut}");
+        }
+        assert_eq!(complete_length(b"Go on? "), 7, "a prompt is not held back");
     }
 
     #[test]

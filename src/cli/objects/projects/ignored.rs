@@ -1,98 +1,126 @@
-//! Which files of a directory git ignores. Git itself is asked, so that every rule means what it means there.
+//! Decides which files of a directory stay on this machine, because Git ignores them.
+//!
+//! The rules are read as Git reads them, without running it. So they also hold if Git is missing, or distrusts the checkout's owner. A
+//! file that matches a rule is ignored even if it is committed.
 
-use std::collections::BTreeSet;
-use std::ffi::OsStr;
 use std::io;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 
-/// The paths below a directory that git ignores, and that therefore don't belong to its project.
+use ignore::{IncrementalIgnore, WalkBuilder};
+use rscaler_archive::{Entry, EntryKind};
+
+use super::size;
+use crate::output;
+
+/// How many paths a message names.
+const NAMED_MAX: usize = 20;
+
+/// The rules for the paths below a directory.
 pub(crate) struct Ignored {
     root: PathBuf,
-    paths: BTreeSet<PathBuf>,
-    has_git: bool,
-    /// Whether the ignore rules of an enclosing checkout apply even if that checkout tracks no file in the directory.
-    obeys_checkout_above: bool,
+    rules: IncrementalIgnore,
 }
 
 impl Ignored {
+    /// In a checkout, all its rules apply. Otherwise the `.gitignore` files from `root` down do, and the user's global one.
     pub(crate) fn below(root: &Path) -> io::Result<Ignored> {
-        Ignored::new(root, false)
+        let root = root.canonicalize()?;
+        let checkout = checkout_of(&root);
+        let mut builder = WalkBuilder::new(&root);
+        builder.hidden(false).ignore(false).parents(checkout.is_some()).require_git(checkout.is_some());
+        let rules = builder.current_dir(checkout.unwrap_or(&root)).build_matchers().remove(0);
+        Ok(Ignored { root, rules })
     }
 
-    /// Like [`Ignored::below`], but a checkout around the directory counts even if nothing in the directory is committed yet.
-    pub(crate) fn in_checkout(root: &Path) -> io::Result<Ignored> {
-        let is_inside = git(root, &["rev-parse", "--show-toplevel"], None).is_ok();
-        Ignored::new(root, is_inside && !is_ignored_directory(root))
-    }
-
-    fn new(root: &Path, obeys_checkout_above: bool) -> io::Result<Ignored> {
-        let has_git =
-            !git(root, &["--version"], None).is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
-        let mut ignored =
-            Ignored { root: root.to_path_buf(), paths: BTreeSet::new(), has_git, obeys_checkout_above };
-        if has_git {
-            ignored.ask_git("".as_ref())?;
-        }
-        Ok(ignored)
-    }
-
-    /// Returns whether a path is ignored. Call it for a directory before you call it for the directory's contents.
+    /// Returns whether a path, or a directory between it and the root, is ignored. The path is relative to the root.
     pub(crate) fn has(&mut self, path: &Path) -> io::Result<bool> {
-        if self.paths.contains(path) || path.ends_with(".git") {
-            return Ok(true);
-        }
-        if !self.has_git && path.ends_with(".gitignore") {
-            return Err(io::Error::other(
-                "git is needed to read .gitignore: install it. `rscaler projects push --all` does without it",
-            ));
-        }
-        // A submodule has its own rules.
-        let full = self.root.join(path);
-        if self.has_git && !full.is_symlink() && full.join(".git").exists() {
-            self.ask_git(path)?;
-        }
-        Ok(false)
-    }
-
-    fn ask_git(&mut self, below: &Path) -> io::Result<()> {
-        let directory = self.root.join(below);
-        // The rules of an enclosing checkout apply only if the directory is part of it, because it may ignore the whole directory.
-        let is_checkout = self.obeys_checkout_above
-            || directory.join(".git").exists()
-            || git(&directory, &["ls-files"], None).is_ok_and(|tracked| !tracked.is_empty());
-        let empty = if is_checkout { None } else { Some(tempfile::tempdir()?) };
-        let repository = empty.as_ref().map(tempfile::TempDir::path);
-        if let Some(repository) = repository {
-            git(repository, &["init", "--quiet", "--bare"], None)?;
-        }
-        let listed = ["ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory"];
-        let listed = git(&directory, &listed, repository)?;
-        let paths = listed.split(|byte| *byte == 0).filter(|path| !path.is_empty());
-        self.paths.extend(paths.map(|path| below.join(OsStr::from_bytes(path))));
-        Ok(())
+        let is_directory = self.root.join(path).symlink_metadata()?.is_dir();
+        Ok(self.rules.matched(path, is_directory).is_ignore())
     }
 }
 
-/// Whether a checkout further up ignores a directory as a whole.
-pub(crate) fn is_ignored_directory(directory: &Path) -> bool {
-    let is_top = directory.join(".git").exists();
-    !is_top && git(directory, &["check-ignore", "--quiet", "."], None).is_ok()
+/// The top directory of the innermost checkout that has this directory.
+fn checkout_of(directory: &Path) -> Option<&Path> {
+    directory.ancestors().find(|above| above.join(".git").exists())
 }
 
-/// Runs git in `directory`, as if that were a checkout of `repository`, and returns its output.
-fn git(directory: &Path, arguments: &[&str], repository: Option<&Path>) -> io::Result<Vec<u8>> {
-    let mut git = Command::new("git");
-    // Clear git's variables, because inside a git hook they point to the repository that runs the hook.
-    git.current_dir(directory).env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE");
-    if let Some(repository) = repository {
-        git.arg("--git-dir").arg(repository).arg("--work-tree=.");
+/// Whether the checkout around a directory ignores it as a whole. `directory` must be canonical.
+pub(crate) fn is_ignored_directory(directory: &Path) -> io::Result<bool> {
+    match checkout_of(directory) {
+        Some(top) if top != directory => {
+            Ignored::below(top)?.has(directory.strip_prefix(top).map_err(io::Error::other)?)
+        }
+        _ => Ok(false),
     }
-    let ended = git.args(arguments).stdin(Stdio::null()).output()?;
-    if !ended.status.success() {
-        let stderr = String::from_utf8_lossy(&ended.stderr);
-        return Err(io::Error::other(format!("git can't tell which files are ignored: {}", stderr.trim())));
+}
+
+/// Says how many files are sent, from where, and which.
+pub(crate) fn sent_files(root: &Path, entries: &[Entry]) -> String {
+    let (count, bytes) = rscaler_archive::totals(entries);
+    let files = entries.iter().filter(|entry| !matches!(entry.kind, EntryKind::Directory));
+    let noun = if count == 1 { "file" } else { "files" };
+    let paths = in_a_row(files.map(|entry| &entry.path));
+    format!("{count} {noun} from {}, {}: {paths}", root.display(), size(bytes))
+}
+
+/// Names the first paths, and counts the others.
+pub(crate) fn in_a_row<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> String {
+    let paths = Vec::from_iter(paths.map(|path| output::printable(&path.display().to_string())));
+    let (named, others) = paths.split_at(paths.len().min(NAMED_MAX));
+    match others.len() {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
     }
-    Ok(ended.stdout)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    /// Creates these files, and checks which paths are ignored below the directory `root`.
+    fn assert_ignored(files: &[(&str, &str)], root: &str, expected: &[(&str, bool)]) {
+        let top = tempfile::tempdir().unwrap();
+        let root = top.path().join(root);
+        let asked = expected.iter().map(|(path, _)| (root.join(path), ""));
+        for (path, text) in asked.chain(files.iter().map(|(path, text)| (top.path().join(path), *text))) {
+            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+            std::fs::write(path, text).unwrap();
+        }
+        let mut ignored = Ignored::below(&root).unwrap();
+        for (path, is_ignored) in expected {
+            assert_eq!(ignored.has(path.as_ref()).unwrap(), *is_ignored, "{path}");
+        }
+    }
+
+    #[test]
+    fn all_rules_of_a_checkout_hold_in_a_new_directory_without_git() {
+        let files = [
+            (".gitignore", "above\n"),
+            ("shop/.git/info/exclude", "notes\n"),
+            ("shop/.gitignore", "\u{feff}.env\r\n/deploy/keys/\r\n*.log\r\n"),
+            ("shop/deploy/.gitignore", "!kept.log\n"),
+            ("shop/deploy/.ignore", "site.yml\n"),
+            ("shop/deploy/module/.git", "gitdir: ../../.git/modules/module\n"),
+        ];
+        let expected = [
+            (".env", true),
+            ("roles/.env", true),
+            ("keys/tls.key", true),
+            ("notes", true),
+            ("old.log", true),
+            ("kept.log", false),
+            ("site.yml", false),
+            (".hidden", false),
+            ("above", false),
+            ("module/own.log", false),
+        ];
+        assert_ignored(&files, "shop/deploy", &expected);
+    }
+
+    #[test]
+    fn outside_a_checkout_only_the_rules_in_the_directory_hold() {
+        let files = [(".gitignore", "above\n"), ("shop/.gitignore", ".env\n")];
+        assert_ignored(&files, "shop", &[("ops/.env", true), ("above", false)]);
+    }
 }

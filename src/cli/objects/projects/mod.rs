@@ -3,8 +3,6 @@
 pub(crate) mod ignored;
 pub(crate) mod push;
 
-use std::io::Write;
-
 use clap::Subcommand;
 use rscaler_client::Client;
 use rscaler_types::{Kind, Name, ProjectFile, ProjectVersion};
@@ -106,10 +104,7 @@ pub(crate) async fn projects(client: &Client, format: Format, command: ProjectsC
         }
         ProjectsCommand::Cat { which, path, at } => {
             let content = client.project_content(which.project.as_str(), at, Some(&path)).await?;
-            match std::io::stdout().write_all(&content) {
-                Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Err(error.into()),
-                _ => Ok(()),
-            }
+            output::bytes(&content)
         }
     }
 }

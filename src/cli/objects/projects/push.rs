@@ -11,7 +11,7 @@ use rscaler_client::Client;
 use rscaler_model::Piece;
 use rscaler_types::{Kind, Name, ProjectPush};
 
-use super::ignored::Ignored;
+use super::ignored::{Ignored, in_a_row, sent_files};
 use super::size;
 use crate::failure::{Done, Failure};
 use crate::output;
@@ -24,8 +24,6 @@ const CONCURRENT_UPLOADS: usize = 4;
 /// How many times missing pieces are sent. One round may not be enough: an earlier version may be deleted meanwhile, together with pieces
 /// that this version shares.
 const ROUNDS_MAX: usize = 4;
-/// How many ignored files a message names.
-const NAMED_MAX: usize = 10;
 
 #[derive(clap::Args, Debug)]
 pub struct PushArgs {
@@ -55,11 +53,13 @@ pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Don
     let failed =
         |error: io::Error| Failure::Failed(format!("{} can't be pushed: {error}", directory.display()));
     let entries = chosen(&args).map_err(failed)?;
-    let (files, bytes) = rscaler_archive::totals(&entries);
+    let (files, _) = rscaler_archive::totals(&entries);
     if files == 0 {
-        return Err(failed(io::Error::other("it has no files, or git ignores all of them")));
+        return Err(failed(io::Error::other(
+            "it has no files, or git ignores all of them: --all uploads those too",
+        )));
     }
-    eprintln!("packing {files} file{}, {}", if files == 1 { "" } else { "s" }, size(bytes));
+    eprintln!("packing {}", sent_files(directory, &entries));
     let pieces = pack::pack(directory, &entries).map_err(failed)?;
     let hashes: Vec<String> = pieces.iter().map(|piece| hex::encode(Piece::digest(piece))).collect();
     let pieces: BTreeMap<String, Bytes> =
@@ -101,18 +101,16 @@ fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
         }
         let is_ignored = ignored.as_mut().map_or(Ok(false), |ignored| ignored.has(path))?;
         if is_ignored && !path.ends_with("__pycache__") {
-            left_out.push(output::printable(&path.display().to_string()));
+            left_out.push(path.to_path_buf());
         }
         Ok(is_ignored)
     })?;
     // Report what is left out. Without its settings files or `.git`, a script may still run but behave differently than in the checkout.
     if !left_out.is_empty() {
         left_out.sort();
-        let (named, others) = left_out.split_at(left_out.len().min(NAMED_MAX));
-        let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
         eprintln!(
-            "left out what git ignores: {}{more}. --all uploads these files too, and all users can then read them",
-            named.join(", ")
+            "left out what git ignores: {}. --all uploads these files too, and all users can then read them",
+            in_a_row(left_out.iter())
         );
     }
     if !args.with_git && args.directory.join(".git").is_dir() {
