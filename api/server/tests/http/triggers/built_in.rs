@@ -13,6 +13,7 @@ use rscaler_command::{
 use rscaler_handle::in_memory::InMemoryEngine;
 use rscaler_model::{Actor, Cause, Executor, FailureKind, Kind, SeriesKey, Status, Timestamp, level};
 use rscaler_series::labelled::{write_set, write_target};
+use rscaler_server::context::Limits;
 use rscaler_state::State;
 use rscaler_state::testing::{built_in_triggers, finished};
 use rscaler_types::DiagnosisFinding;
@@ -298,7 +299,9 @@ async fn fleet() -> Fixture {
 async fn fleet_at(level: u16) -> Fixture {
     let handle = InMemoryEngine::start_at_first_level().await;
     handle.submit(Actor::System, Command::UseLevel(level)).await.unwrap();
-    let fixture = serve(handle, Default::default()).await;
+    // The tests skip minutes. The server must not close an idle connection just as the next request takes it.
+    let limits = Limits { idle_timeout: Duration::from_secs(86_400), ..Default::default() };
+    let fixture = serve(handle, limits).await;
     fixture.apply(FLEET).await;
     patch(&fixture, "settings", json!({"notify": ["page"]})).await;
     fixture
