@@ -197,6 +197,9 @@ fn connect() -> Option<Client> {
     let words = typed_words();
     let options = place.get_arguments().filter_map(|option| {
         let long = format!("--{}", option.get_long()?);
+        if !option.get_action().takes_values() {
+            return words.contains(&long).then_some(long);
+        }
         let apart = words.windows(2).find(|pair| pair[0] == long).map(|pair| pair.join("="));
         apart.or_else(|| words.iter().find(|word| word.starts_with(&format!("{long}="))).cloned())
     });

@@ -163,7 +163,7 @@ fn open_ssh(program: &str, at: &Where) -> Result<Command, Failure> {
             None => command.env_remove(name),
         };
     }
-    command.env_remove("RSCALER_CONTEXT");
+    command.env("RSCALER_ALLOW_HTTP", context.allow_http.to_string()).env_remove("RSCALER_CONTEXT");
     Ok(command)
 }
 
@@ -245,6 +245,18 @@ mod tests {
         for wrong in ["-oProxyCommand=x:y", "ops@web01:x", ":x"] {
             assert_eq!(place(wrong).unwrap_err().exit_status(), 2, "{wrong}");
         }
+    }
+
+    #[test]
+    fn the_tunnel_may_use_plain_http_if_its_command_may() {
+        use clap::FromArgMatches as _;
+
+        let options = Where::augment_args(clap::Command::new("rscaler"));
+        let given =
+            options.get_matches_from(["rscaler", "--api", "http://proxy.example.org", "--allow-http"]);
+        let ssh = open_ssh("ssh", &Where::from_arg_matches(&given).unwrap()).unwrap();
+        let (_, value) = ssh.get_envs().find(|(name, _)| *name == "RSCALER_ALLOW_HTTP").unwrap();
+        assert_eq!(value.unwrap(), "true");
     }
 
     #[test]

@@ -140,7 +140,7 @@ async fn a_client_that_cannot_be_made_says_why() {
         (Client::builder(), "no peer is named"),
         (Client::builder().endpoint("ftp://x"), "not the URL of a peer"),
         (Client::builder().endpoint("127.0.0.1:70"), "not the URL of a peer"),
-        (Client::builder().endpoint("http://x").token("a\nb"), "the token contains invalid characters"),
+        (Client::builder().endpoint("https://x").token("a\nb"), "the token contains invalid characters"),
     ] {
         let error = builder.build().unwrap_err();
         assert!(matches!(error, Error::Config(_)) && error.to_string().contains(says), "{error}");
