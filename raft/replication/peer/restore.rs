@@ -21,7 +21,6 @@ use crate::engine::store::wal::Expected;
 use crate::engine::store::{
     Applied, BlockKey, Changes, Fatal, Incoming, MembershipRecord, Opened, Store, StoredMembership, Wanted,
 };
-use rscaler_model::level::FEATURE_LEVEL;
 use rscaler_model::secrets::Keyring;
 use rscaler_model::{Fingerprint, Kind, LogPosition, PeerId, PeerRole};
 use rscaler_state::State;
@@ -100,7 +99,7 @@ async fn restore_into(
         state
     };
     let level = state.level_in_log();
-    if level > FEATURE_LEVEL {
+    if level > setup.config.feature_level {
         return Err(identity::Error::Newer { level }.into());
     }
     let key = certificate::generate_key()?;

@@ -785,8 +785,7 @@ async fn what_is_new_is_refused_until_the_last_peer_is_upgraded() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_older_program_refuses_the_directory_and_the_backup() {
-    let fleet = Fleet::start(1, |config| config.feature_level = FEATURE_LEVEL + 1).await;
-    put_new(fleet.peer(1), 1).await.unwrap();
+    let fleet = Fleet::start(1, |_| {}).await;
     wait_for("the mark in the directory", || async {
         let identity = std::fs::read(fleet.dir(1).join("identity")).unwrap();
         let opened = rscaler_codec::open(rscaler_codec::FormatKind::Identity, FEATURE_LEVEL, &identity);
@@ -798,7 +797,9 @@ async fn an_older_program_refuses_the_directory_and_the_backup() {
     let snapshot = backups.snapshot().await.unwrap();
     let pieces: Result<Vec<Vec<u8>>, _> = backups.pieces(&snapshot).unwrap().collect();
     let backup = std::io::Cursor::new(pieces.unwrap().concat());
-    let refused = restore(fleet.config(8), &fleet.peer(1).keyring(), backup).await.unwrap_err();
+    let mut older = fleet.config(8);
+    older.feature_level = FEATURE_LEVEL - 1;
+    let refused = restore(older, &fleet.peer(1).keyring(), backup).await.unwrap_err();
     assert!(matches!(refused, Error::Identity(identity::Error::Newer { .. })), "{refused:?}");
 }
 
