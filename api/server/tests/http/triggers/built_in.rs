@@ -300,7 +300,8 @@ async fn fleet_at(level: u16) -> Fixture {
     let handle = InMemoryEngine::start_at_first_level().await;
     handle.submit(Actor::System, Command::UseLevel(level)).await.unwrap();
     // The tests skip minutes. The server must not close an idle connection just as the next request takes it.
-    let limits = Limits { idle_timeout: Duration::from_secs(86_400), ..Default::default() };
+    let day = Duration::from_secs(86_400);
+    let limits = Limits { head_timeout: day, idle_timeout: day, ..Default::default() };
     let fixture = serve(handle, limits).await;
     fixture.apply(FLEET).await;
     patch(&fixture, "settings", json!({"notify": ["page"]})).await;
