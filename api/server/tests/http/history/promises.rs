@@ -12,11 +12,12 @@ async fn secrets_are_never_pruned_and_backup_plans_only_if_the_file_has_one() {
     let plan = |name: &str| json!({"kind": "backup-plan", "name": name, "every": "1d"});
     assert_eq!(fixture.post("/api/v1/apply", json!([secret("old"), plan("old")])).await.status, 200);
 
-    for (file, expected) in
-        [(json!([{"kind": "cluster", "name": "web"}]), "old"), (json!([secret("new"), plan("new")]), "new")]
-    {
+    for (file, secrets, expected) in [
+        (json!([{"kind": "cluster", "name": "web"}]), vec!["old"], "old"),
+        (json!([secret("new"), plan("new")]), vec!["new", "old"], "new"),
+    ] {
         assert_eq!(fixture.post("/api/v1/apply?prune=true", file).await.status, 200);
-        assert_eq!(fixture.get("/api/v1/secrets/old").await.status, 200);
+        assert_eq!(fixture.get("/api/v1/secrets").await.each("name"), secrets);
         assert_eq!(fixture.get("/api/v1/backup-plans").await.each("name"), [expected]);
     }
 }
