@@ -1,10 +1,13 @@
 //! Decides which files of a directory stay on this machine, because Git ignores them.
 //!
-//! The rules are read as Git reads them, without running it. So they also hold if Git is missing, or distrusts the checkout's owner. A
+//! The rules are read from their files, and not applied by Git. So they also hold if Git is missing, or distrusts the checkout's owner. A
 //! file that matches a rule is ignored even if it is committed.
 
+use std::ffi::OsStr;
 use std::io;
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use ignore::{IncrementalIgnore, WalkBuilder};
 use rscaler_archive::{Entry, EntryKind};
@@ -28,7 +31,11 @@ impl Ignored {
         let checkout = checkout_of(&root);
         let mut builder = WalkBuilder::new(&root);
         builder.hidden(false).ignore(false).parents(checkout.is_some()).require_git(checkout.is_some());
-        let rules = builder.current_dir(checkout.unwrap_or(&root)).build_matchers().remove(0);
+        builder.current_dir(checkout.unwrap_or(&root));
+        if let Some(error) = checkout.and_then(excludes_file).and_then(|file| builder.add_ignore(file)) {
+            return Err(io::Error::other(error));
+        }
+        let rules = builder.build_matchers().remove(0);
         Ok(Ignored { root, rules })
     }
 
@@ -42,6 +49,16 @@ impl Ignored {
 /// The top directory of the innermost checkout that has this directory.
 fn checkout_of(directory: &Path) -> Option<&Path> {
     directory.ancestors().find(|above| above.join(".git").exists())
+}
+
+/// The file that `core.excludesFile` names for a checkout. The crate `ignore` reads that setting only from the global configuration.
+fn excludes_file(checkout: &Path) -> Option<PathBuf> {
+    // Reading a setting runs no program of the checkout, so its owner need not be trusted.
+    let arguments = ["-c", "safe.directory=*", "config", "--path", "core.excludesFile"];
+    let printed =
+        Command::new("git").args(arguments).current_dir(checkout).env_remove("GIT_DIR").output().ok()?;
+    let file = checkout.join(OsStr::from_bytes(printed.stdout.trim_ascii_end()));
+    file.is_file().then_some(file)
 }
 
 /// Whether the checkout around a directory ignores it as a whole. `directory` must be canonical.
@@ -116,6 +133,19 @@ mod tests {
             ("module/own.log", false),
         ];
         assert_ignored(&files, "shop/deploy", &expected);
+    }
+
+    #[test]
+    #[ignore = "needs clients"]
+    fn the_excludes_file_of_a_checkouts_own_configuration_holds() {
+        let files = [
+            ("shop/.git/HEAD", "ref: refs/heads/main\n"),
+            ("shop/.git/objects/empty", ""),
+            ("shop/.git/refs/empty", ""),
+            ("shop/.git/config", "[core]\nexcludesFile = ../rules\n"),
+            ("rules", ".env\n/deploy/key\n"),
+        ];
+        assert_ignored(&files, "shop/deploy", &[(".env", true), ("key", true), ("site.yml", false)]);
     }
 
     #[test]
