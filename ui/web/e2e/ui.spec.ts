@@ -164,6 +164,8 @@ test("a graph is zoomed, panned, reset and isolated, and all of that is in the a
   await page.goBack();
   await page.mouse.dblclick(box.x + box.width * 0.5, middle);
   await expect(page).toHaveURL(/from=-5m/);
+  // The address changes before the page is drawn for it, and until then the graph would act on the zoomed range.
+  await expect(page.getByRole("button", { name: / – / })).toBeHidden();
   await page.mouse.dblclick(box.x + box.width * 0.5, middle);
   await expect(page, "there is nothing to go back to").toHaveURL(/from=-5m/);
   await page.mouse.move(box.x + box.width * 0.5, middle);

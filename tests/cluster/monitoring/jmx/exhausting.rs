@@ -64,6 +64,8 @@ async fn answers_that_fill_the_childs_memory_cost_only_who_gives_them() {
         }
     };
     failed("linked", "java.util.LinkedList").await;
+    // Large answers are read one at a time. On a busy machine, those of this counter would leave no turn for the operation below.
+    plane.cli_command(&["delete", "counter", "linked", "--yes"]).status().unwrap();
 
     // The result of an operation may need more memory than there is.
     let mut child_mb = 0;
