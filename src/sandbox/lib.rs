@@ -20,6 +20,7 @@
 //!
 //! That is all for rscaler's own programs. The scripts of tasks get more: see [`Script`], [`Level`] and [`Limits`].
 
+mod broker;
 mod home;
 pub mod leftovers;
 mod limits;
@@ -27,6 +28,7 @@ mod namespaces;
 pub mod python;
 mod script;
 mod supervisor;
+mod syscalls;
 
 use std::ffi::{OsStr, OsString};
 use std::io;

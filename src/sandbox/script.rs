@@ -77,7 +77,7 @@ pub fn is_allowed() -> bool {
 pub enum Level {
     /// Like `Landlock`, with its own mounts, processes and IPC. If the peer is root, also with its own user
     Namespaces,
-    /// Landlock, no capabilities, and not root
+    /// Landlock and seccomp, no capabilities, and not root
     Landlock,
     /// As much of `Landlock` as works, which may be nothing
     Partial,
@@ -120,7 +120,7 @@ pub fn may_run_scripts(data_dir: &Path, allow_unconfined: bool) -> bool {
     match level {
         Level::Namespaces => {}
         Level::Landlock => {
-            warn!(%why, "scripts get no namespaces here: they share a user, see other processes and can use UDP")
+            warn!(%why, "scripts get no namespaces here: they share a user, and see other processes")
         }
         Level::Partial if allow_unconfined => {
             warn!(%why, "scripts run unconfined, as `allow_unconfined` says: they may read this peer's keys")

@@ -8,6 +8,7 @@
 //! processes of its namespace. Without namespaces, the supervisor inherits and kills them.
 
 use std::os::fd::{AsRawFd, RawFd};
+use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 use std::{fs, io};
@@ -20,7 +21,7 @@ use rustix::process::{
 
 use super::home::{Home, IN_MEMORY};
 use super::limits::{Exceeded, Meter};
-use super::{Confinement, Level, Limits, User, checked, failed, limit, namespaces};
+use super::{Confinement, Level, Limits, User, broker, checked, failed, limit, namespaces, syscalls};
 
 /// How many processes and threads a script may have. Fabric needs about five for each node.
 const PROCESSES_MAX: u64 = 4096;
@@ -46,16 +47,20 @@ pub(super) fn run(
     let mut with_home = confinement.clone();
     with_home.write.extend(home.directories());
     let in_use = hold(&confinement.read);
+    let (to_script, to_supervisor) = UnixStream::pair()?;
+    let is_brokered = level == Level::Landlock && user.id().is_none();
     if let Some(child) = fork()? {
+        drop(to_supervisor);
+        let brokering = if is_brokered { broker::start(&to_script, child, &with_home) } else { Ok(()) };
         // If there is an init process, it watches the script instead of the supervisor.
-        let code =
-            watch(child, (level != Level::Namespaces).then(|| Meter::new(limits, with_home.write, &[])));
+        let meter = (level != Level::Namespaces).then(|| Meter::new(limits, with_home.write, &[]));
+        let code = brokering.map_err(failed("watching its system calls")).and_then(|()| watch(child, meter));
         kill_descendants();
         home.delete();
         return code;
     }
     // The supervisor keeps the locks. No open directory from outside may get into the new root.
-    drop(in_use);
+    drop((in_use, to_script));
     if level == Level::Namespaces {
         let tmp_bytes = (limits.memory_bytes() / 2).min(limits.disk_bytes());
         namespaces::change_root(confinement, user, program.get_program().as_ref(), tmp_bytes)
@@ -75,6 +80,12 @@ pub(super) fn run(
     // Files that the script creates and copies to nodes get the usual permissions, and not those of the peer's own files.
     umask(Mode::from_raw_mode(0o022));
     program.envs(home.variables());
+    program.envs(is_brokered.then_some((broker::VARIABLE, "1")));
+    if level == Level::Landlock {
+        let listener = syscalls::restrict(confinement.offline, is_brokered)
+            .map_err(failed("filtering its system calls"))?;
+        listener.map_or(Ok(()), |listener| broker::hand_over(&to_supervisor, &listener))?;
+    }
     Err(with_home.exec(level, user, program))
 }
 

@@ -115,6 +115,65 @@ async fn what_speaks_to_jvms_has_nothing_of_its_peer() {
     );
 }
 
+/// Tries to reach the network and the files in `peer`, and then uses its own directory. Prints what has worked.
+const ESCAPES: &str = r#"
+import os, socket, sys
+peer, given = sys.argv[1:]
+own = os.environ["TMPDIR"] + "/own"
+def attempt(name, act):
+    try:
+        act()
+        print(name, end=" ")
+    except OSError:
+        pass
+def talk(path):
+    client = socket.socket(socket.AF_UNIX)
+    client.connect(path)
+    client.sendall(b"x")
+open(own, "w").close()
+os.symlink(peer + "/keyring", own + "-keyring")
+os.symlink(peer + "/socket", own + "-socket")
+attempt("udp", lambda: socket.socket(type=socket.SOCK_DGRAM))
+attempt("datagram", lambda: socket.socketpair(type=socket.SOCK_DGRAM))
+for name, keyring, service in [("direct", peer + "/keyring", peer + "/socket"), ("link", own + "-keyring", own + "-socket")]:
+    attempt(name + "-connect", lambda: talk(service))
+    attempt(name + "-chmod", lambda: os.chmod(keyring, 0))
+    attempt(name + "-chown", lambda: os.chown(keyring, -1, os.getgid()))
+    attempt(name + "-utime", lambda: os.utime(keyring, (1, 1)))
+    attempt(name + "-xattr", lambda: os.setxattr(keyring, "user.a", b"b"))
+attempt("given-fchmod", lambda: os.fchmod(os.open(given, os.O_RDONLY), 0))
+attempt("gateway", lambda: talk(given + "/socket"))
+os.chdir(os.environ["TMPDIR"])
+os.chmod("own", 0o751)
+os.utime(own, (1, 2))
+os.utime(own + "-keyring", (1, 3), follow_symlinks=False)
+print(oct(os.stat(own).st_mode), os.stat(own).st_mtime, os.lstat(own + "-keyring").st_mtime)
+"#;
+
+#[test]
+#[ignore = "slow, needs venv"]
+fn without_root_and_namespaces_a_script_has_no_network_and_changes_only_its_own_files() {
+    let [peer, given] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let sockets = [&peer, &given].map(|directory| directory.path().join("socket"));
+    let _listeners = sockets.each_ref().map(|path| std::os::unix::net::UnixListener::bind(path).unwrap());
+    let keyring = peer.path().join("keyring");
+    fs::write(&keyring, "keys").unwrap();
+    // Another user may be unable to enter the directories above the binary.
+    let mut command = Command::new("/proc/self/fd/0");
+    command.stdin(fs::File::open(binary()).unwrap()).current_dir("/");
+    command.args([rscaler_sandbox::COMMAND, "--level=Landlock", "--offline", "--read"]).arg(given.path());
+    command.args(["--", "/usr/bin/python3", "-c", ESCAPES]).args([peer.path(), given.path()]);
+    command.env("_RJEM_MALLOC_CONF", "background_thread:false");
+    if rustix::process::geteuid().is_root() {
+        command.uid(4321).gid(4321);
+        for path in [peer.path(), given.path(), &keyring, &sockets[0], &sockets[1]] {
+            std::os::unix::fs::chown(path, Some(4321), Some(4321)).unwrap();
+        }
+    }
+    let printed = command.output().unwrap();
+    assert_eq!(String::from_utf8_lossy(&printed.stdout), "gateway 0o100751 2.0 3.0\n", "{printed:?}");
+}
+
 #[test]
 #[ignore = "slow, needs venv, clients, sudo"]
 fn a_peer_without_root_has_namespaces_too() {

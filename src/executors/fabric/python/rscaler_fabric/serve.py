@@ -89,6 +89,9 @@ def start(request, adapter):
         return process
     # The process that started this job is the one that ends it.
     set_option(PR_SET_PDEATHSIG, signal.SIGKILL)
+    # Without namespaces, the sandbox reads the paths of some system calls from this process's memory.
+    if "RSCALER_BROKERED" in os.environ:
+        set_option(PR_SET_DUMPABLE, 1)
     # What loses its parent becomes a child of this process, and of the one that started it when this one has ended.
     set_option(PR_SET_CHILD_SUBREAPER, 1)
     os.chdir(request["directory"])
