@@ -27,7 +27,10 @@ impl Caller {
         let site = Site::new(state, &start.scope, PRESENT);
         for step in &start.steps {
             let action = match &step.what {
-                What::Inline(action) => &**action,
+                What::Inline(action) => {
+                    self.may_name_files(state, action)?;
+                    &**action
+                }
                 What::Named(name) => {
                     state.action(name).ok_or_else(|| Problem::not_found(Kind::Action, name))?
                 }
@@ -151,12 +154,13 @@ impl Caller {
         })
     }
 
-    /// Checks the secrets and profiles of an action, because the operator of a node can read all that is sent there. The secrets
+    /// Checks the secrets, files and profiles of an action, because the operator of a node can read all that is sent there. The secrets
     /// of a message go only to its receiver.
     pub(super) fn may_use(&self, state: &State, role: Right, action: &Action) -> Result<(), Problem> {
         let inner = action.kind.content().inner_steps().iter().filter_map(|step| state.action(&step.action));
         let mut references = References::default();
         for action in inner.chain([action]).filter(|action| !action.kind.content().is_message()) {
+            self.may_get_files(state, action)?;
             action.refer(&mut references);
         }
         references

@@ -114,7 +114,8 @@ impl Caller {
         Ok(())
     }
 
-    fn may_own(&self, state: &State, name: &Name, object: &Object) -> Result<(), Problem> {
+    /// Checks that the caller may change an object that has this content, which need not be the stored one.
+    pub fn may_own(&self, state: &State, name: &Name, object: &Object) -> Result<(), Problem> {
         let kind = object.spec.kind();
         let mut places = places::of_object(state, name, object);
         let mut what = format!(" for {} `{name}`", kind.noun());
@@ -152,6 +153,7 @@ impl Caller {
                 Kind::Job => {
                     self.may_use_steps(state, ADMINISTER, state.job(&name).map_or(&[], |job| &job.steps))?
                 }
+                Kind::File | Kind::Project => self.need_content(state, kind, &name)?,
                 Kind::Trigger => self.need_to_see(state, &ResourceRef::Object(kind, name))?,
                 // Require the right for the cluster itself, so that a host's labels can't be used to add it to somebody else's cluster.
                 Kind::Cluster if matches!(spec, Spec::Node(_)) => {

@@ -2,12 +2,14 @@
 //!
 //! Each endpoint declares its [`Access`], which is checked before its handler runs. Unless it says otherwise, the right must
 //! hold everywhere, so a new endpoint is closed to callers whose rights are limited to clusters or labels. `places` says where
-//! things are, `shared` who sees what belongs to no cluster, `acts` who may start which steps, [`jobs`] who may start a
+//! things are, `shared` who sees what belongs to no cluster, `credentials` who sees values that may be credentials,
+//! `acts` who may start which steps, [`jobs`] who may start a
 //! job, and `changes` who may change which objects.
 
 mod acts;
 pub mod caller;
 mod changes;
+mod credentials;
 mod former;
 pub mod jobs;
 mod places;
@@ -24,10 +26,15 @@ use rscaler_state::State;
 
 pub use self::changes::right_to_change;
 use crate::caller::Caller;
+pub use crate::credentials::Sight;
 pub use crate::starter::may_operate;
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
 
+/// The right to push samples.
+pub const PUSH: Right = Right::Role(Role::Push);
+/// The right to query series.
+pub const QUERY: Right = Right::Role(Role::Query);
 /// The right to read.
 pub const VIEW: Right = Right::Role(Role::Viewer);
 /// The right to run actions.
@@ -74,9 +81,17 @@ pub enum On {
     Run,
     /// The right must hold for the task that the path names.
     Task,
+    /// The caller must be allowed to [read the content](Caller::reads_content) of the file or project that the path names.
+    Content(Kind),
 }
 
 impl Access {
+    /// Every caller with a valid token.
+    pub const ANYBODY: Access = Access::Needs(Right::Identity, On::Anywhere);
+    /// Callers who may push samples for the whole control plane.
+    pub const PUSHER: Access = Access::Needs(PUSH, On::Everything);
+    /// Callers who may query the series of the whole control plane.
+    pub const QUERIER: Access = Access::Needs(QUERY, On::Everything);
     /// Viewers of the whole control plane.
     pub const VIEWER: Access = Access::Needs(VIEW, On::Everything);
     /// Operators of the whole control plane.
@@ -110,7 +125,7 @@ impl On {
     pub fn as_str(self) -> &'static str {
         match self {
             On::Everything => "everywhere",
-            On::Anywhere | On::Shared | On::Seen(_) => "somewhere",
+            On::Anywhere | On::Shared | On::Seen(_) | On::Content(_) => "somewhere",
             On::Object(kind) => kind.as_str(),
             On::JobInSomeCluster => Kind::Job.as_str(),
             On::ClusterOrItsJobs => Kind::Cluster.as_str(),
@@ -148,6 +163,10 @@ impl Permit {
                 // Let an invalid name pass here, because the handler refuses it.
                 let Ok(name) = Name::new(parameter) else { return Ok(()) };
                 return caller.need_to_see(state, &ResourceRef::Object(kind, name));
+            }
+            On::Content(kind) => {
+                let Ok(name) = Name::new(parameter) else { return Ok(()) };
+                return caller.need_content(state, kind, &name);
             }
             On::Object(kind) => Name::new(parameter).ok().map(|name| ResourceRef::Object(kind, name)),
             On::JobInSomeCluster => match Name::new(parameter) {
@@ -208,7 +227,11 @@ impl Caller {
 
     /// The highest role that holds everywhere.
     pub fn role(&self) -> Option<Role> {
-        self.grants.iter().filter(|grant| !grant.is_limited()).map(|grant| grant.role).max()
+        self.grants
+            .iter()
+            .filter(|grant| !grant.is_limited())
+            .map(|grant| grant.role)
+            .max_by_key(|role| role.rank())
     }
 
     /// Refuses callers for whom the right does not hold everywhere.
@@ -335,6 +358,7 @@ impl Caller {
     pub fn lacks(&self, right: Right, place: &str) -> Problem {
         let place = if self.grants.iter().any(Grant::is_limited) { place } else { "" };
         let needed = match right {
+            Right::Identity => "a role".to_string(),
             Right::Role(role) => format!("role {}", rscaler_types::Role::from(role).as_str()),
             Right::Terminals => "the right `terminals`".to_string(),
             Right::Secrets => "the right `secrets`".to_string(),

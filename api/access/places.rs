@@ -8,7 +8,7 @@ use rscaler_model::{
 use rscaler_state::State;
 use rscaler_types::ResourceRef;
 
-/// This label names the cluster to which a secret or a profile belongs.
+/// This label names the cluster to which a shared object belongs.
 const CLUSTER_LABEL: &str = "cluster";
 /// A time after the creation of every host. Pass it to look at the hosts as they are now.
 pub(crate) const PRESENT: Timestamp = Timestamp(i64::MAX);
@@ -89,9 +89,7 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
         | Spec::SshProfile(_)
         | Spec::JvmProfile(_)
         | Spec::Ec2Profile(_)
-        | Spec::MachineProfile(_) => {
-            labels.get(CLUSTER_LABEL).map(|name| of_cluster(state, name)).unwrap_or_default().labelled(labels)
-        }
+        | Spec::MachineProfile(_) => by_labels(state, object),
         Spec::Action(_)
         | Spec::File(_)
         | Spec::Project(_)
@@ -103,6 +101,12 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
         | Spec::IdentityProvider(_) => Place::default(),
     };
     vec![place]
+}
+
+/// The place that the labels of a shared object give it.
+pub(crate) fn by_labels<'a>(state: &'a State, object: &'a Object) -> Place<'a> {
+    let labels = &object.meta.labels;
+    labels.get(CLUSTER_LABEL).map(|name| of_cluster(state, name)).unwrap_or_default().labelled(labels)
 }
 
 fn of_selector<'a>(state: &'a State, selector: &'a ClusterSelector) -> Place<'a> {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use rscaler_model::{Kind, Name};
+use rscaler_model::{Kind, Name, Spec};
 use rscaler_state::State;
 use rscaler_types::{Problem, ResourceRef};
 
@@ -13,7 +13,7 @@ use crate::{VIEW, places};
 impl Caller {
     /// Whether the caller may read all objects that the clusters share.
     pub(crate) fn sees_shared(&self) -> bool {
-        self.grants.iter().any(|grant| grant.jobs.is_empty())
+        self.grants.iter().any(|grant| grant.jobs.is_empty() && grant.gives(VIEW))
     }
 
     pub(crate) fn need_to_see_shared(&self) -> Result<(), Problem> {
@@ -34,17 +34,39 @@ impl Caller {
     pub(crate) fn used_by_jobs(&self, state: &State) -> BTreeSet<(Kind, Name)> {
         let jobs = self.grants.iter().flat_map(|grant| &grant.jobs);
         let jobs = jobs.filter(|job| self.sees(state, &ResourceRef::Object(Kind::Job, (*job).clone())));
-        let mut unread: Vec<_> = jobs.filter_map(|job| state.spec(Kind::Job, job)).collect();
-        let mut used = BTreeSet::new();
-        while let Some(spec) = unread.pop() {
-            for ((kind, name), _) in spec.references() {
-                if is_shared(kind) && used.insert((kind, name.clone())) {
-                    unread.extend(state.spec(kind, &name));
-                }
+        used_by(state, jobs.filter_map(|job| state.spec(Kind::Job, job)).collect())
+    }
+
+    /// Whether the caller has only grants for jobs, and may not see this job.
+    pub fn is_kept_from_job(&self, state: &State, job: &Name) -> bool {
+        !self.sees_shared() && !self.sees(state, &ResourceRef::Object(Kind::Job, job.clone()))
+    }
+
+    /// Replaces the names of the jobs that the caller [is kept from](Caller::is_kept_from_job) in a text for people.
+    pub fn hide_other_jobs(&self, state: &State, text: &mut String) {
+        if self.sees_shared() {
+            return;
+        }
+        for (job, _) in state.objects_of(Kind::Job) {
+            let mention = format!("job `{job}`");
+            if text.contains(&mention) && self.is_kept_from_job(state, job) {
+                *text = text.replace(&mention, "another job");
             }
         }
-        used
     }
+}
+
+/// Returns the shared objects that these objects refer to, directly or through other shared objects.
+pub(crate) fn used_by<'a>(state: &'a State, mut unread: Vec<&'a Spec>) -> BTreeSet<(Kind, Name)> {
+    let mut used = BTreeSet::new();
+    while let Some(spec) = unread.pop() {
+        for ((kind, name), _) in spec.references() {
+            if is_shared(kind) && used.insert((kind, name.clone())) {
+                unread.extend(state.spec(kind, &name));
+            }
+        }
+    }
+    used
 }
 
 pub(crate) fn is_shared(kind: Kind) -> bool {

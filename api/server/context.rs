@@ -30,6 +30,7 @@ use crate::limits::streams::Streams;
 use crate::lost_samples::LostSamples;
 use crate::metrics::Metrics;
 use crate::node_access::NodeAccess;
+use crate::pushers::Pushers;
 use crate::puts::Puts;
 use crate::refusals::RefusedRequests;
 
@@ -95,6 +96,7 @@ struct Inner {
     login_failures: LoginFailures,
     refusals: RefusedRequests,
     lost_samples: LostSamples,
+    pushers: Pushers,
     guessed_names: GuessedNames,
     hashing: Arc<Semaphore>,
     bodies: Arc<Bodies>,
@@ -123,11 +125,17 @@ const STEP_MAX: Duration = Duration::from_secs(2);
 impl Context {
     /// Creates the context of one peer.
     pub fn new(handle: Handle, hooks: Hooks, limits: Limits) -> Context {
-        Context::forwarding(handle, hooks, limits, None)
+        Context::forwarding(handle, hooks, limits, None, Pushers::default())
     }
 
     /// Like [`Context::new`]. If there is a forwarder, the samples that agents send are also forwarded to remote stores.
-    pub fn forwarding(handle: Handle, hooks: Hooks, limits: Limits, forwarder: Option<Forwarder>) -> Context {
+    pub fn forwarding(
+        handle: Handle,
+        hooks: Hooks,
+        limits: Limits,
+        forwarder: Option<Forwarder>,
+        pushers: Pushers,
+    ) -> Context {
         let ring = Arc::new(Ring::new(handle.applied()));
         Context {
             inner: Arc::new(Inner {
@@ -143,6 +151,7 @@ impl Context {
                 login_failures: LoginFailures::default(),
                 refusals: RefusedRequests::default(),
                 lost_samples: LostSamples::default(),
+                pushers,
                 guessed_names: GuessedNames::default(),
                 hashing: Arc::new(Semaphore::new(HASHING_MAX)),
                 bodies: Bodies::new(limits.bodies_bytes_max),
@@ -222,6 +231,10 @@ impl Context {
 
     pub(crate) fn login_failures(&self) -> &LoginFailures {
         &self.inner.login_failures
+    }
+
+    pub(crate) fn pushers(&self) -> &Pushers {
+        &self.inner.pushers
     }
 
     pub(crate) fn lost_samples(&self) -> &LostSamples {

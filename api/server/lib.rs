@@ -24,6 +24,7 @@ mod limits;
 mod lost_samples;
 mod oidc;
 mod proxy;
+mod pushers;
 mod puts;
 mod query;
 mod refusals;
@@ -36,6 +37,7 @@ mod upgrade;
 pub use routes::plane::issues::report::report_findings;
 
 pub use context::Context;
+pub use pushers::Pushers;
 pub use routes::fleet::scaling_explanation::explain_scaling;
 pub use routes::hash_password;
 pub use routes::openapi;

@@ -20,6 +20,7 @@ mod scaling;
 
 pub use documents::accents::lowercase_without_accents;
 pub use documents::apply::{Applied, ApplyAnswer, ApplyOptions, Difference};
+pub use documents::masks;
 pub use documents::read::read;
 pub use documents::resource::NAME_PATTERN;
 pub use documents::resource::Patch;
@@ -111,8 +112,8 @@ pub use objects::trigger::conditions::{Aggregate, Condition, Match, NoData, Oper
 pub use objects::trigger::{Escalation, GiveUp, Trigger};
 pub use objects::user::User;
 pub use plane::backups::{
-    BackupPlanState, BackupStatus, MadeBackup, NewRecoveryKey, RecoveryKeyState, SavedKeyring,
-    SavedRecoveryKey,
+    BackupPlanState, BackupStatus, HeldRecoveryKey, MadeBackup, NewRecoveryKey, RecoveryKeyState, ResumePlan,
+    SavedKeyring, SavedRecoveryKey,
 };
 pub use plane::event::{AuditLink, Event, EventType, Evidence};
 pub use plane::fact::{EventSeverity, Fact};

@@ -86,4 +86,7 @@ pub enum Activity {
         /// How long the free space lasts at the present rate. `u32::MAX` withdraws an earlier report.
         seconds_left: u32,
     },
+    /// Somebody fetches the recovery key that the peers still hold.
+    #[since(level::HELD_KEYS)]
+    RecoveryKey,
 }

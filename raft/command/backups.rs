@@ -54,6 +54,14 @@ pub enum BackupChange {
         /// Replaces the plan's retention, so it covers the older backups, too.
         retention: BackupRetention,
     },
+    /// Sets the first recovery key, and keeps its secret half until a person confirms it. Refused if there is another key.
+    #[since(level::HELD_KEYS, fields = 2)]
+    HoldRecoveryKey {
+        /// The public half.
+        public: [u8; 32],
+        /// The secret half as text, sealed for `rscaler_state::RecoveryKey::PATH`.
+        secret: rscaler_model::Sealed,
+    },
 }
 
 /// Says how long the backups of a plan are kept. It is stored in the state, so that a destination contains only backups.

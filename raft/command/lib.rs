@@ -593,6 +593,12 @@ pub enum Command {
         /// The files, without a commit. Their project need not exist, and is not used if it does.
         files: NewVersion,
     },
+    /// Erases the earlier values of this secret that are kept for an undo. Its present value stays.
+    #[since(level::KEPT_SECRETS)]
+    EraseSecret(Name),
+    /// Pauses a control plane that was recovered from one peer. It watches and notifies, but acts only for people.
+    #[since(level::WORKING_PAUSE)]
+    Pause,
 }
 
 impl Command {

@@ -145,6 +145,9 @@ pub enum PeerReport {
     Machine(Vec<MachineFault>),
     /// The senders of remote write whose samples the peer has not stored.
     LostSamples(Vec<SampleLoss>),
+    /// Since when the samples have nearly filled a `keep_bytes` that no person has chosen. Only the leader measures that.
+    #[since(rscaler_model::level::HELD_KEYS)]
+    SamplesFill(Option<rscaler_model::Timestamp>),
 }
 
 impl PeerReport {

@@ -344,6 +344,8 @@ variants!(pub commands: Command {
         start: StartRun { scope: Scope::default(), steps: Vec::new() },
         files: NewVersion { project: name("local-files"), pieces: vec![[5; 32]], files: 2, bytes: 300, commit: None },
     },
+    Command::EraseSecret(_) => Command::EraseSecret(name("db")),
+    Command::Pause => Command::Pause,
 });
 
 variants!(opinion_variants: Opinion {
@@ -453,6 +455,7 @@ variants!(pub peer_reports: PeerReport {
         advice: "enlarge it".to_string(),
     }]),
     PeerReport::LostSamples(_) => PeerReport::LostSamples(vec![SampleLoss { sender: "token/agent".to_string(), why: "why".to_string(), is_unwanted: true }]),
+    PeerReport::SamplesFill(_) => PeerReport::SamplesFill(Some(Timestamp(7))),
 });
 
 pub fn policy_readings() -> crate::PolicyReadings {
@@ -508,6 +511,7 @@ variants!(backup_changes: BackupChange {
             unverified: [Timestamp(7)].into(),
         },
     },
+    BackupChange::HoldRecoveryKey { .. } => BackupChange::HoldRecoveryKey { public: [7; 32], secret: rscaler_model::testing::sealed() },
 });
 variants!(activities: Activity {
     Activity::Answer(_) => Activity::Answer(TaskId(8)),
@@ -515,6 +519,7 @@ variants!(activities: Activity {
     Activity::LeaderTransfer(_) => Activity::LeaderTransfer(PeerId(3)),
     Activity::CounterTrial { .. } => Activity::CounterTrial { counter: name("load"), what: "on node `web01`".to_string() },
     Activity::DiskFilling { .. } => Activity::DiskFilling { peer: PeerId(2), seconds_left: 86_400 },
+    Activity::RecoveryKey => Activity::RecoveryKey,
 });
 
 pub fn capabilities() -> Capabilities {

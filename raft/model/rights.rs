@@ -11,9 +11,9 @@ use super::{
 /// Rights may have at most this many grants and groups, and a grant at most this many clusters and label conditions.
 const PARTS_MAX: usize = 32;
 
-/// Each role includes the rights of the ones before it.
+/// A set of rights. [`Role::includes`] says which role contains which.
 #[stored(variants = 3)]
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Serialize, Deserialize)]
 pub enum Role {
     /// Read everything but secrets.
     Viewer,
@@ -21,12 +21,43 @@ pub enum Role {
     Operator,
     /// Also change the configuration and manage the control plane.
     Admin,
+    /// Only push samples.
+    #[since(level::NARROW_ROLES)]
+    Push,
+    /// Only query series.
+    #[since(level::NARROW_ROLES)]
+    Query,
+}
+
+impl Role {
+    /// Whether this role has all rights of the other one.
+    pub fn includes(self, other: Role) -> bool {
+        match self {
+            Role::Admin => true,
+            Role::Operator => other != Role::Admin,
+            Role::Viewer => matches!(other, Role::Viewer | Role::Query),
+            Role::Push | Role::Query => other == self,
+        }
+    }
+
+    /// A number by which roles can be sorted, so that each comes after those that it includes.
+    pub fn rank(self) -> u8 {
+        match self {
+            Role::Query => 0,
+            Role::Push => 1,
+            Role::Viewer => 2,
+            Role::Operator => 3,
+            Role::Admin => 4,
+        }
+    }
 }
 
 /// A permission that a request needs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Right {
-    /// This role, or a higher one.
+    /// To ask for one's own identity, and to end one's login. Every grant gives this.
+    Identity,
+    /// This role, or one that includes it.
     Role(Role),
     /// To open terminals, copy files and replay recordings.
     Terminals,
@@ -107,7 +138,7 @@ impl From<Role> for Grant {
     fn from(role: Role) -> Grant {
         Grant {
             role,
-            terminals: role >= Role::Operator,
+            terminals: role.includes(Role::Operator),
             secrets: role == Role::Admin,
             clusters: Vec::new(),
             labels: LabelSelector::default(),
@@ -120,7 +151,8 @@ impl Grant {
     /// Whether it gives this right in the places that it covers.
     pub fn gives(&self, right: Right) -> bool {
         match right {
-            Right::Role(role) => self.role >= role,
+            Right::Identity => true,
+            Right::Role(role) => self.role.includes(role),
             Right::Terminals => self.terminals,
             Right::Secrets => self.secrets,
         }
@@ -142,6 +174,13 @@ impl Grant {
             LabelCondition::Is(value) => place.labels.contains(&(key, value)),
             _ => false,
         }
+    }
+
+    /// Refuses additions to a role that only pushes or only queries. `at` is the pointer of the grant.
+    fn check_narrow_role(&self, at: &str, errors: &mut ValidationErrors) {
+        let has_additions = self.terminals || self.secrets || !self.jobs.is_empty();
+        let detail = "the roles `push` and `query` take no `terminals`, `secrets` or `jobs`";
+        errors.require(self.role.includes(Role::Viewer) || !has_additions, &format!("{at}/role"), detail);
     }
 
     /// Whether it names clusters, labels or jobs.
@@ -185,10 +224,12 @@ impl Rights {
             errors.require(grant.terminals, "/terminals", why);
             errors.require(grant.secrets, "/secrets", why);
         }
+        self.everywhere.iter().for_each(|grant| grant.check_narrow_role("", errors));
         errors.require(self.groups.len() <= PARTS_MAX, "/groups", "give at most 32 groups");
         errors.require(self.limited.len() <= PARTS_MAX, "/grants", "give at most 32 grants");
         for (position, grant) in self.limited.iter().enumerate() {
             let at = |field: &str| format!("/grants/{position}/{field}");
+            grant.check_narrow_role(&format!("/grants/{position}"), errors);
             let everywhere = "give `clusters` or `labels`; a role that holds everywhere is written as `role`, outside of `grants`";
             errors.require(grant.is_limited(), &at("clusters"), everywhere);
             errors.require(grant.clusters.len() <= PARTS_MAX, &at("clusters"), "give at most 32 clusters");

@@ -52,6 +52,9 @@ pub struct Settings {
     /// The default `escalate` for triggers that do not set their own.
     #[since(INCIDENTS)]
     pub escalate: Option<Escalation>,
+    /// Whether a person has set `keep_bytes`. Otherwise the leader raises it with the disks.
+    #[since(crate::level::HELD_KEYS)]
+    pub is_keep_bytes_chosen: bool,
 }
 
 impl Default for Settings {
@@ -73,6 +76,7 @@ impl Default for Settings {
             heartbeat: None,
             repeat: None,
             escalate: None,
+            is_keep_bytes_chosen: false,
         }
     }
 }

@@ -60,7 +60,7 @@ impl State {
         self.expire_samples(index);
         self.delete_some_samples();
         self.delete_some();
-        if self.is_plane_paused() {
+        if self.is_plane_isolated() {
             self.settle_triggers();
             return Ok(Reply::Done);
         }

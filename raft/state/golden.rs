@@ -261,6 +261,8 @@ fn globals() -> Globals {
         recovery_key: None,
         last_logged_event: None,
         messages_given_up: 0,
+        held_recovery_key: None,
+        recovered_after: None,
     }
 }
 
@@ -634,7 +636,12 @@ pub(crate) fn family() -> Vec<Entry> {
     let report = rscaler_model::testing::machines::follow_report();
     all.push(row("follow-report", prefix::FOLLOW_REPORTS, name("web"), report));
     all.push(row("plan-revision", prefix::PLAN_REVISIONS, name("troubles"), 300_u64));
-    all.push(row("peer-reports", prefix::PEER_REPORTS, PeerId(3), rscaler_command::testing::peer_reports()));
+    all.push(row(
+        "peer-reports",
+        prefix::PEER_REPORTS,
+        PeerId(3),
+        rscaler_command::testing::peer_reports()[..2].to_vec(),
+    ));
     let opinions = BTreeMap::from([(PeerId(3), Opinion::CutOff)]);
     all.push(row("opinions", prefix::OPINIONS, Route::login(&name("web01")), opinions));
     all.extend(rows_of_alerts());
@@ -669,6 +676,10 @@ pub(crate) fn family() -> Vec<Entry> {
         &Globals { last_logged_event: Some(EventId(8)), ..globals() },
     ));
     all.push(entry("globals-with-messages-given-up", &Globals { messages_given_up: 3, ..globals() }));
+    let held_recovery_key = Some(rscaler_model::testing::sealed());
+    all.push(entry("globals-with-held-key", &Globals { held_recovery_key, ..globals() }));
+    let recovered_after = Some(rscaler_model::RunId(4));
+    all.push(entry("globals-after-recovery", &Globals { recovered_after, ..globals() }));
     all.extend(super::holds::golden::all());
     all.extend(super::history::golden::facts());
     all.push(raw("prefix-of-globals", vec![prefix::GLOBALS], |bytes| Ok(bytes.to_vec())));

@@ -262,6 +262,12 @@ struct Globals {
     last_logged_event: Option<rscaler_model::EventId>,
     #[since(level::FACTS)]
     messages_given_up: u64,
+    /// The secret half of `recovery_key`, until a person confirms that it is saved.
+    #[since(level::HELD_KEYS)]
+    held_recovery_key: Option<rscaler_model::Sealed>,
+    /// During the pause after a recovery: the last run that began before it.
+    #[since(level::WORKING_PAUSE)]
+    recovered_after: Option<rscaler_model::RunId>,
 }
 
 /// Stored rows can't be loaded.

@@ -157,8 +157,9 @@ pub fn too_large(bytes: usize) -> Rejection {
 /// [`RejectionKind::Invalid`], with the field and its limit, if something is.
 pub fn check(command: &Command) -> Result<(), Rejection> {
     let too_large = match command {
-        Command::Configure(changes) | Command::ChangeLogins { changes, .. } => return check_changes(changes),
-        Command::Undo { changes, .. } => return check_changes(changes),
+        Command::Configure(changes) | Command::ChangeLogins { changes, .. } | Command::Undo { changes, .. } => {
+            return check_changes(changes);
+        }
         Command::StartRun(start) | Command::StartRunWithFiles { start, .. } => start.steps.iter().zip(0..).find_map(|(step, at)| match &step.what {
             What::Inline(action) => check_action(action, format!("/steps/{at}")),
             What::Named(_) => None,
@@ -206,6 +207,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::Renew { .. }
         | Command::ReplaceNode(_)
         | Command::ReclaimMachines { .. }
+        | Command::EraseSecret(_)
         | Command::Cordon { .. }
         | Command::Uncordon(_)
         | Command::HoldDesired { .. }
@@ -249,6 +251,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::CutSamples { .. }
         | Command::EndDeletionDelay
         | Command::Backup(_)
+        | Command::Pause
         | Command::Resume
         | Command::Evaluated(_)
         | Command::PlanWindow { .. }

@@ -502,6 +502,9 @@ impl Workload<'_> {
         self.apply("a backup begins", Command::Backup(begin)).unwrap();
         self.driver.state.pause_plane();
         self.apply("a pause ends", Command::Resume).unwrap();
+        self.apply("a pause after a recovery", Command::Pause).unwrap();
+        self.apply("that pause ends", Command::Resume).unwrap();
+        self.apply("a secret is erased", Command::EraseSecret(name("db"))).unwrap();
         let resent = Command::Resent { action: name("tidy"), failure: Some("why".to_string()) };
         self.apply("alerts are not taken", resent).unwrap();
         self.apply("events are logged", Command::EventsLogged(rscaler_model::EventId(1))).unwrap();

@@ -24,6 +24,8 @@ use crate::store::Destination;
 const SPARE_BYTES_MAX: u64 = 10 << 30;
 /// The spare space is also at most this many times the size of the backup, because refusing a small backup would save nothing.
 const SPARE_BACKUPS_MAX: u64 = 100;
+/// Room is made for a backup that has grown by this fraction since it was measured.
+const GROWTH_DIVISOR: u64 = 50;
 const PARTIAL: &str = ".partial";
 const READ_BYTES: usize = 1 << 20;
 
@@ -35,6 +37,20 @@ pub(crate) struct Directory {
     /// The last good backup, if this peer has made it.
     pub(crate) last: Option<StoredBackup>,
 }
+
+/// A backup did not fit, but older ones have given way, so it can be written again.
+#[derive(Debug)]
+pub(crate) struct RoomMade {
+    pub(crate) deleted: usize,
+}
+
+impl std::fmt::Display for RoomMade {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "the disk is too small for all backups, so {} had to be deleted early", self.deleted)
+    }
+}
+
+impl std::error::Error for RoomMade {}
 
 /// A file that is deleted unless it has been renamed, also if the backup is cancelled.
 struct Partial(PathBuf);
@@ -95,8 +111,8 @@ impl Directory {
 
     /// Deletes the plan's oldest backups so that `bytes` more fit, and returns how many. It never deletes the newest, and none if
     /// that would not be enough.
-    async fn make_room(&self, written: u64, bytes: u64) -> anyhow::Result<usize> {
-        let Shortage { mut missing_bytes, reserve } = self.shortage(written, bytes).await?;
+    async fn make_room(&self, bytes: u64) -> anyhow::Result<usize> {
+        let Shortage { mut missing_bytes, reserve } = self.shortage(0, bytes).await?;
         if missing_bytes == 0 {
             return Ok(0);
         }
@@ -136,24 +152,29 @@ impl Destination for Directory {
         mut pieces: BoxStream<'_, io::Result<Bytes>>,
     ) -> anyhow::Result<Option<String>> {
         let warning = self.prepare().await?;
-        // Room for a backup of the last one's size is made first. If that is impossible, this fails before any backup is deleted.
-        let mut deleted = self.make_room(0, self.last.as_ref().map_or(0, |last| last.bytes)).await?;
         let partial = Partial(self.path.join(format!("{name}{PARTIAL}")));
         let file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&partial.0).await;
         let mut file = file.map_err(with_advice)?;
         let mut written = 0;
         while let Some(piece) = pieces.try_next().await.context("the peer can't read its data")? {
-            deleted += self.make_room(written, piece.len() as u64).await?;
+            let fits = self.shortage(written, piece.len() as u64).await?.missing_bytes == 0;
             written += piece.len() as u64;
+            if !fits {
+                drop((file, partial));
+                // Read the rest first: older backups give way only to one that is known to be whole, and to fit.
+                let rest = pieces.try_fold(0, |bytes, piece| async move { Ok(bytes + piece.len() as u64) });
+                let bytes = written + rest.await.context("the peer can't read its data")?;
+                return Err(
+                    RoomMade { deleted: self.make_room(bytes + bytes / GROWTH_DIVISOR).await? }.into()
+                );
+            }
             file.write_all(&piece).await?;
         }
         file.flush().await?;
         file.sync_all().await?;
         let path = self.path.join(name);
         tokio::task::spawn_blocking(move || durable::rename(&partial.0, &path)).await??;
-        Ok((deleted > 0)
-            .then(|| format!("the disk is too small for all backups, so {deleted} had to be deleted early"))
-            .or(warning))
+        Ok(warning)
     }
 
     async fn read(&self, name: &str) -> anyhow::Result<Pieces> {
@@ -283,9 +304,12 @@ mod tests {
             std::fs::File::create(place.dir.path().join(place.name(day))).unwrap().set_len(4 * TIB).unwrap();
         }
         let disk = rustix::fs::statvfs(place.dir.path()).unwrap();
+        let full = disk.f_bavail * disk.f_frsize + TIB;
+        let why = place.store(4, full, Err(io::Error::other("a block is damaged"))).await.unwrap_err();
+        assert!(why.contains("a block is damaged") && place.files().len() == 3, "{why}");
         let directory = place.directory(disk.f_bavail * disk.f_frsize);
-        assert!(directory.make_room(0, 10 * TIB).await.is_err());
-        assert_eq!(directory.make_room(0, 2 * TIB).await.unwrap(), 1);
+        assert!(directory.make_room(10 * TIB).await.is_err());
+        assert_eq!(directory.make_room(2 * TIB).await.unwrap(), 1);
         assert_eq!(place.files(), [place.name(2), place.name(3)]);
     }
 

@@ -33,7 +33,7 @@ use tokio_util::io::StreamReader;
 use tracing::{debug, info, warn};
 
 use self::bucket::Bucket;
-use self::directory::Directory;
+use self::directory::{Directory, RoomMade};
 use self::names::Names;
 use self::store::{Destination, Keep};
 
@@ -126,7 +126,9 @@ impl Maker {
                 // A backup that this session has begun is resumed, because its entry may have been applied although the answer was
                 // lost.
                 Some((begun_by, _)) => begun_by == maker,
-                None => leads && !state.is_plane_paused() && due::is_due(plan, &progress, state.clock().wall),
+                None => {
+                    leads && !state.is_plane_isolated() && due::is_due(plan, &progress, state.clock().wall)
+                }
             };
             is_ours.then(|| (maker, progress.last.map(|last| last.at)))
         })?;
@@ -188,9 +190,24 @@ impl Maker {
             BackupDestination::Bucket(bucket) => Box::new(Bucket::new(&self.handle, name, bucket)?),
         };
         let retention = self.retain(name, maker, &plan, began).await?;
-        let pieces = (self.source)().await.map_err(anyhow::Error::msg)?;
         let keep = Keep { newest: plan.keep, retention: &retention };
-        store::store(&*destination, &names, began, keep, pieces).await
+        let mut room_made = None;
+        loop {
+            let pieces = (self.source)().await.map_err(anyhow::Error::msg)?;
+            match store::store(&*destination, &names, began, keep, pieces).await {
+                Err(error) if room_made.is_none() && error.is::<RoomMade>() => {
+                    room_made = error.downcast::<RoomMade>().ok();
+                }
+                stored => {
+                    // In the data directory, a plan keeps only as many backups as fit beside the samples.
+                    let is_expected = plan.destination == BackupDestination::Directory(None);
+                    let early = room_made
+                        .filter(|room| room.deleted > 0 && !is_expected)
+                        .map(|room| room.to_string());
+                    return stored.map(|stored| StoredBackup { warning: early.or(stored.warning), ..stored });
+                }
+            }
+        }
     }
 
     /// Gives the backup its expiry.

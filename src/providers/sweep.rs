@@ -63,7 +63,7 @@ impl Sweeper {
                 let mut ticks = every(PERIOD);
                 loop {
                     ticks.tick().await;
-                    if is_leader(&handle) {
+                    if may_act(&handle) {
                         self.sweep().await;
                     } else {
                         self.failures.clear();
@@ -75,7 +75,7 @@ impl Sweeper {
                 let mut notices = Notices::default();
                 loop {
                     ticks.tick().await;
-                    if is_leader(&handle) {
+                    if may_act(&handle) {
                         notices.poll(&handle, &providers).await;
                     }
                 }
@@ -298,8 +298,10 @@ fn awaits_list_after_restore(state: &State, source: &MachineSource) -> bool {
         .is_some_and(|inquiry| !inquiry.is_answered && inquiry.going_on.is_empty())
 }
 
-fn is_leader(handle: &Handle) -> bool {
-    handle.leadership().borrow().is_local()
+/// Whether this peer leads a control plane that is not paused.
+fn may_act(handle: &Handle) -> bool {
+    let leads = handle.leadership().borrow().is_local();
+    leads && !handle.read(rscaler_state::State::is_plane_paused)
 }
 
 /// Returns the instances in `own` that match none of the known machines, which are given as (instance, token).

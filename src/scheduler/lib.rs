@@ -10,6 +10,7 @@ mod levels;
 pub mod planning;
 pub(crate) mod reseal;
 mod sample_limit;
+mod sample_share;
 pub(crate) mod scaling_times;
 pub(crate) mod schedules;
 pub mod tick;
@@ -17,6 +18,8 @@ mod windows;
 
 use rscaler_handle::Handle;
 use rscaler_model::Timestamp;
+
+pub use sample_share::share_of_samples;
 
 /// A source of the current wall-clock time: [`rscaler_handle::wall_clock`], or a simulated clock.
 pub type WallClock = fn() -> Timestamp;

@@ -55,6 +55,9 @@ fn concerns_clusters(notice: &Notice) -> bool {
 
 fn plan_clusters(handle: &Handle, _: u64) -> Vec<PlannedChange> {
     let mut changes = Vec::new();
+    if handle.read(rscaler_state::State::is_plane_paused) {
+        return changes;
+    }
     for name in handle.read(planned_clusters) {
         let observed = handle.read(|state| rscaler_state::clusters::observe(state, &name));
         changes.extend(clusters::plan(&observed).changes);

@@ -10,6 +10,8 @@ use rscaler_series::DiskUse;
 use tokio::time::{Instant, sleep};
 use tracing::warn;
 
+use crate::sample_share::{self, Share};
+
 /// The shortest pause between two measurements.
 const PAUSE: Duration = Duration::from_secs(5);
 /// A pause is at least this many times as long as the measurement before it, which looks at all blocks.
@@ -21,13 +23,20 @@ const VALID: Duration = Duration::from_secs(120);
 
 /// Runs the loop that measures the samples and proposes deletions. Never returns; cancel safe.
 pub(crate) async fn run(handle: Handle) {
+    let mut share = Share::default();
     let mut pause = PAUSE;
     let mut last = None::<(Instant, u64)>;
     loop {
         sleep(pause).await;
         let (keep_bytes, now) = handle.read(|state| (state.keep_limits().bytes, state.clock().wall));
-        let Some(keep_bytes) = keep_bytes else { continue };
-        if last.is_some_and(|(at, bytes)| at.elapsed() < VALID && bytes + FAR_BYTES < keep_bytes) {
+        let Some(keep_bytes) = keep_bytes else {
+            sample_share::report(&handle, None).await;
+            continue;
+        };
+        if let Some((_, bytes)) =
+            last.filter(|(at, bytes)| at.elapsed() < VALID && bytes + FAR_BYTES < keep_bytes)
+        {
+            share.follow(&handle, bytes, keep_bytes).await;
             continue;
         }
         let begun = Instant::now();
@@ -37,6 +46,9 @@ pub(crate) async fn run(handle: Handle) {
         }
         pause = PAUSE.max(begun.elapsed() * PAUSE_FACTOR);
         last = Some((begun, used.bytes()));
+        if !share.follow(&handle, used.bytes(), keep_bytes).await {
+            continue;
+        }
         let cut = used.cut_to(keep_bytes).map(Timestamp);
         let Some(before) = cut.and_then(|cut| handle.read(|state| state.effective_cut(cut))) else {
             continue;

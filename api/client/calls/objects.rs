@@ -39,6 +39,20 @@ impl Client {
         self.read_list(Call::get(kind_path(kind)).filter(&filter)?, most).await
     }
 
+    /// Returns the tokens that a user has created, directly or through other tokens.
+    pub async fn tokens_created_by(
+        &self,
+        user: &Name,
+    ) -> Result<Vec<rscaler_types::Resource<rscaler_types::Token>>, Error> {
+        let filter = json!({"creator": format!("user/{user}")});
+        self.read_list(Call::get(kind_path(Kind::Token)).filter(&filter)?, ITEMS_MAX).await
+    }
+
+    /// Erases the earlier values of a secret, which are otherwise kept for a day.
+    pub async fn erase_secret(&self, name: &Name) -> Result<(), Error> {
+        self.read(Call::post(format!("{}/erase", object_path(Kind::Secret, name.as_str())))).await.map(drop)
+    }
+
     /// Returns the objects that use this object. The error has status 404 if the peer's release does not have this route.
     pub async fn references(&self, kind: Kind, name: &Name) -> Result<Vec<Reference>, Error> {
         let filter = json!({"kind": kind.as_str(), "name": name});

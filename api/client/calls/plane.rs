@@ -191,7 +191,17 @@ impl Client {
         self.send_ignoring_body(Call::post("/api/v1/backups/recovery-key/confirm").json(saved)?).await
     }
 
-    /// Resumes a control plane that was restored as paused.
+    /// Returns the recovery key that the peers hold. The error has status 409 if they hold none.
+    pub async fn fetch_recovery_key(&self) -> Result<rscaler_types::HeldRecoveryKey, Error> {
+        self.fetch(Call::post("/api/v1/backups/recovery-key/fetch")).await
+    }
+
+    /// Lists what the end of a pause would start.
+    pub async fn resume_plan(&self) -> Result<rscaler_types::ResumePlan, Error> {
+        self.fetch(Call::get("/api/v1/resume")).await
+    }
+
+    /// Resumes a control plane that was restored or recovered.
     pub async fn resume_plane(&self) -> Result<(), Error> {
         self.send_ignoring_body(Call::post("/api/v1/resume")).await
     }

@@ -60,7 +60,7 @@ pub struct Login {
 /// Which host keys are trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub enum HostKey {
-    /// Only those that were recorded with `rscaler host-keys set`
+    /// Only those that were recorded with `rscaler host-keys scan` or `set`
     Strict,
     /// Also the one that a host shows at the first connection
     AcceptNew,
@@ -69,8 +69,9 @@ pub enum HostKey {
 impl HostKey {
     /// Returns the policy that is closest to a value of OpenSSH's `StrictHostKeyChecking`.
     pub(super) fn of_openssh(checking: &str) -> HostKey {
-        let is_strict = ["yes", "true"].iter().any(|word| checking.eq_ignore_ascii_case(word));
-        if is_strict { HostKey::Strict } else { HostKey::AcceptNew }
+        let trusts =
+            ["accept-new", "no", "off", "false"].iter().any(|word| checking.eq_ignore_ascii_case(word));
+        if trusts { HostKey::AcceptNew } else { HostKey::Strict }
     }
 }
 

@@ -5,7 +5,7 @@
 //!                            +---> what it keeps goes on to the log
 //! ```
 //!
-//! The queues are in this peer's memory. Nobody waits for them: a store that is down must not hold up the samples of triggers.
+//! The queues are in this peer's memory, with a copy on its disk. Nobody waits for them: a store that is down must not hold up the samples of triggers.
 
 mod batch;
 mod endings;
@@ -13,6 +13,7 @@ mod queue;
 mod report;
 mod routes;
 mod sender;
+mod spool;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,6 +35,7 @@ use self::queue::Queue;
 pub use self::routes::Route;
 use self::routes::{Configuration, Routes};
 use self::sender::Sender;
+pub use self::spool::SpoolPlace;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A peer that is stopping continues to send for at most this long.
@@ -54,6 +56,26 @@ impl Forwarder {
     /// Creates a forwarder. It sends nothing until it is [run](Forwarder::run).
     pub fn new(handle: Handle) -> Forwarder {
         Forwarder { handle, routes: Arc::default(), endings: Arc::default() }
+    }
+
+    /// Keeps a copy of the queues on disk, and takes over what an earlier process has left there.
+    pub fn spooling(self, place: Option<SpoolPlace>) -> Forwarder {
+        self.routes.lock().spools = place;
+        self
+    }
+
+    /// Deletes the copies for stores that were deleted while this peer was away. Returns whether the state was current enough for that.
+    async fn delete_orphaned_spools(&self) -> bool {
+        let Some(place) = self.routes.lock().spools.clone().filter(|place| place.directory.exists()) else {
+            return true;
+        };
+        let is_current = matches!(timeout(POLL_INTERVAL, self.handle.linearize()).await, Ok(Ok(_)));
+        if is_current {
+            self.with_routes(|routes| {
+                place.retain(|store| routes.queues.keys().any(|name| name.as_str() == store))
+            });
+        }
+        is_current
     }
 
     /// Returns the route for the series of a counter, or `None` if no store gets them. Must not be called while the state is locked for
@@ -100,6 +122,7 @@ impl Forwarder {
     pub fn run(self, open: Opener, stop: CancellationToken) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let mut senders: Vec<(Arc<Queue>, AbortOnDropHandle<()>)> = Vec::new();
+            let mut is_tidy = false;
             while !stop.is_cancelled() {
                 stop.run_until_cancelled(sleep(POLL_INTERVAL)).await;
                 let queues = self.queues();
@@ -113,10 +136,11 @@ impl Forwarder {
                     }
                 }
                 self.end_unread();
+                is_tidy = is_tidy || self.delete_orphaned_spools().await;
             }
             if timeout(FLUSH_TIMEOUT, join_all(senders.iter_mut().map(|(_, task)| task))).await.is_err() {
                 let samples: u64 = senders.iter().map(|(queue, _)| queue.status().waiting).sum();
-                warn!(samples, "samples for remote stores are lost, because this peer stops");
+                warn!(samples, "samples for remote stores wait on disk until this peer starts again");
             }
         })
     }

@@ -10,8 +10,9 @@ use rscaler_model::RemoteStore;
 use tokio::sync::Notify;
 
 use crate::batch::{Batch, Lane};
+use crate::spool::{Journal, Spool, SpoolPlace, Spooled};
 
-/// Limit (Remote stores): The size of the compressed samples that a peer queues for one remote store. At the limit, the oldest samples
+/// Limit (Remote stores): The size of the compressed samples that a peer queues for one remote store, in memory and on disk. At the limit, the oldest samples
 /// are dropped.
 pub(crate) const BYTES_MAX: usize = if cfg!(test) { 256 << 10 } else { 256 << 20 };
 /// A request is complete with this many bytes before compression, which are about 7,000 samples.
@@ -29,6 +30,9 @@ pub(crate) struct Queue {
 struct Open {
     bytes: Vec<u8>,
     samples: u64,
+    journal: Option<Journal>,
+    /// How many of the bytes were offered to the journal.
+    journalled: usize,
 }
 
 #[derive(Default)]
@@ -37,11 +41,13 @@ struct Inner {
     open: BTreeMap<(Arc<str>, Lane, bool), Open>,
     requests: VecDeque<Request>,
     status: Status,
+    spool: Option<Spool>,
 }
 
 pub(crate) struct Request {
     pub(crate) body: Bytes,
     samples: u64,
+    file: Option<Spooled>,
 }
 
 /// Statistics of a queue since the peer started.
@@ -57,6 +63,8 @@ pub(crate) struct Status {
     pub(crate) bytes: usize,
     /// Why the last request has failed, if it has.
     pub(crate) failure: Option<String>,
+    /// Why the newest samples have no copy on disk, if they have none.
+    pub(crate) spool_failure: Option<String>,
     /// When and why samples were last dropped.
     pub(crate) loss: Option<(Instant, String)>,
 }
@@ -66,6 +74,24 @@ impl Queue {
         Queue { store: Mutex::new(store), filled: Notify::new(), inner: Mutex::default() }
     }
 
+    /// Gives the queue a copy on disk, and fills it with what an earlier process has left there.
+    pub(crate) fn spooled(mut self, place: &SpoolPlace, store: &str) -> Queue {
+        let (spool, left) = Spool::open(place, store);
+        let inner = self.inner.get_mut();
+        inner.spool = Some(spool);
+        for left in left {
+            inner.status.waiting += left.samples;
+            inner.status.bytes += left.body.len();
+            inner.requests.push_back(Request {
+                body: left.body.into(),
+                samples: left.samples,
+                file: Some(left.file),
+            });
+        }
+        self
+    }
+
+    /// Queues samples. When this returns, they are also in the spool.
     pub(crate) fn push(&self, counter: &Arc<str>, batch: &Batch) {
         let mut inner = self.inner.lock();
         if batch.invalid > 0 {
@@ -83,6 +109,9 @@ impl Queue {
                 inner.seal(|own, lane| own == &**counter && lane == batch.lane);
                 self.filled.notify_one();
             }
+        }
+        for is_timely in [true, false] {
+            inner.journal(&(Arc::clone(counter), batch.lane, is_timely));
         }
     }
 
@@ -129,12 +158,31 @@ impl Queue {
 }
 
 impl Inner {
+    /// Appends the new bytes of an open request to its file.
+    fn journal(&mut self, key: &(Arc<str>, Lane, bool)) {
+        let (Some(spool), Some(open)) = (&mut self.spool, self.open.get_mut(key)) else { return };
+        let new = &open.bytes[std::mem::replace(&mut open.journalled, open.bytes.len())..];
+        let written = match &mut open.journal {
+            Some(journal) => journal.append(new),
+            None => spool.begin().and_then(|journal| open.journal.insert(journal).append(&open.bytes)),
+        };
+        if written.is_err() {
+            // A file with a gap can't be read, so the next samples begin a new one.
+            open.journal.take().into_iter().for_each(|journal| journal.close().delete());
+        }
+        self.status.spool_failure = written.err().map(|error| error.to_string());
+    }
+
     fn seal(&mut self, is_meant: impl Fn(&str, Lane) -> bool) {
         for (_, open) in self.open.extract_if(.., |(counter, lane, _), _| is_meant(counter, *lane)) {
             let body = snap::raw::Encoder::new().compress_vec(&open.bytes).expect("Snappy takes up to 4 GiB");
             self.status.bytes += body.len();
             // The body is copied, because the vector's capacity is for the worst case and may be many times its length.
-            self.requests.push_back(Request { body: Bytes::copy_from_slice(&body), samples: open.samples });
+            let body = Bytes::copy_from_slice(&body);
+            let stored = self.spool.as_mut().map(|spool| spool.store(&body, open.samples)).transpose();
+            self.status.spool_failure = stored.as_ref().err().map(ToString::to_string);
+            open.journal.into_iter().for_each(|journal| journal.close().delete());
+            self.requests.push_back(Request { body, samples: open.samples, file: stored.ok().flatten() });
         }
         while self.status.bytes > BYTES_MAX
             && let Some(oldest) = self.requests.pop_front()
@@ -150,6 +198,7 @@ impl Inner {
     }
 
     fn release(&mut self, request: &Request) {
+        request.file.iter().for_each(Spooled::delete);
         self.status.waiting -= request.samples;
         self.status.bytes -= request.body.len();
     }

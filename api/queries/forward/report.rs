@@ -48,6 +48,7 @@ impl Forwarder {
 ///
 /// - `forwarding` fails: The last request to a remote store has failed.
 /// - `forwarding` warns: Samples for a remote store were dropped in the last hour.
+/// - `forwarding` warns: The samples for a remote store can't be kept on disk.
 /// - `forwarding` warns: The queue for a remote store is more than half full.
 fn finding(name: &Name, status: Status) -> Finding {
     let Status { sent, waiting, .. } = status;
@@ -59,6 +60,11 @@ fn finding(name: &Name, status: Status) -> Finding {
         (None, Some((at, why))) if at.elapsed() < LOSS_REPORTED_FOR => {
             Finding::warning(CHECK, format!("{counts}; {why}"), advice)
         }
+        _ if let Some(why) = status.spool_failure => Finding::warning(
+            CHECK,
+            format!("{counts}; a restart would lose waiting samples: {why}"),
+            "free space on the peer's disk",
+        ),
         _ if status.bytes > BYTES_MAX / 2 => {
             Finding::warning(CHECK, format!("{counts}; the queue is over half full"), advice)
         }

@@ -13,6 +13,7 @@ use tracing::warn;
 
 use crate::Batch;
 use crate::queue::Queue;
+use crate::spool::SpoolPlace;
 
 /// Says which stores get the series of one counter, and which of its metrics the peers also store.
 #[derive(Default)]
@@ -81,6 +82,7 @@ fn relevant_objects(state: &State) -> impl Iterator<Item = (&Name, &Arc<Object>)
 #[derive(Default)]
 pub(crate) struct Routes {
     pub(crate) configuration: Configuration,
+    pub(crate) spools: Option<SpoolPlace>,
     /// The queues, keyed by the name of their store.
     pub(crate) queues: BTreeMap<Name, Arc<Queue>>,
     pub(crate) by_counter: BTreeMap<Name, Arc<Route>>,
@@ -95,7 +97,13 @@ impl Routes {
         let mut stores = Vec::new();
         for (name, object) in &configuration.0 {
             let Spec::RemoteStore(store) = &object.spec else { continue };
-            let queue = queues.remove(name).unwrap_or_else(|| Arc::new(Queue::new(Arc::clone(store))));
+            let queue = queues.remove(name).unwrap_or_else(|| {
+                let queue = Queue::new(Arc::clone(store));
+                Arc::new(match &self.spools {
+                    Some(place) => queue.spooled(place, name.as_str()),
+                    None => queue,
+                })
+            });
             *queue.store.lock() = Arc::clone(store);
             self.queues.insert(name.clone(), Arc::clone(&queue));
             stores.push((Arc::clone(store), queue));
@@ -104,6 +112,9 @@ impl Routes {
             if samples > 0 {
                 warn!(%store, samples, "samples are lost, because their remote store was deleted");
             }
+        }
+        for place in self.spools.iter() {
+            place.retain(|store| queues.keys().all(|deleted| deleted.as_str() != store));
         }
         self.by_counter.clear();
         for (name, counter) in configuration.counters() {

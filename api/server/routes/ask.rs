@@ -21,8 +21,9 @@ pub(super) async fn ask<T: DeserializeOwned>(
     about: Subject,
     limit: Duration,
 ) -> Result<T, Problem> {
-    if contacts_others(&about) {
-        request.ctx.handle().read(State::check_not_paused)?;
+    // A person may contact hosts during a pause, but an isolated control plane stores no readings.
+    if matches!(about, Subject::ReadNow { .. }) {
+        request.ctx.handle().read(State::check_not_isolated)?;
     }
     let peer = peer.ok_or_else(|| Problem::unavailable("no peer is available for this"))?;
     let question = PeerQuestion { version: PeerQuestion::VERSION, about };
@@ -36,28 +37,6 @@ pub(super) async fn ask<T: DeserializeOwned>(
         }
     })?;
     serde_json::from_slice(&answer).map_err(|error| Problem::internal(&error))
-}
-
-/// Whether the peer must contact a host or a cloud to answer this question.
-fn contacts_others(about: &Subject) -> bool {
-    match about {
-        Subject::Mbeans(_)
-        | Subject::Connection(_)
-        | Subject::CounterTrial(_)
-        | Subject::JvmTest(_)
-        | Subject::ReadNow { .. }
-        | Subject::Ec2Check(_)
-        | Subject::Ec2Instances { .. } => true,
-        Subject::FabricTasks(_)
-        | Subject::ProjectTasks { .. }
-        | Subject::Input(_)
-        | Subject::Reconnect(_)
-        | Subject::Incidents
-        | Subject::Outage
-        | Subject::Steadiness
-        | Subject::Diagnosis
-        | Subject::Ec2Policy(_) => false,
-    }
 }
 
 /// The name of a peer, or its number if it is no longer a member.

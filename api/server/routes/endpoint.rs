@@ -85,6 +85,7 @@ impl Endpoint {
         operation.tags = Some(vec![tag(path)]);
         if let Access::Needs(right, on) = access {
             let (role, right) = match right {
+                Right::Identity => (Role::Viewer, None),
                 Right::Role(role) => (role, None),
                 Right::Terminals => (Role::Operator, Some("terminals")),
                 Right::Secrets => (Role::Admin, Some("secrets")),
@@ -396,6 +397,7 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
             }
             if let Some(caller) = &caller {
                 suggestions::add_to(&mut problem, &ctx, caller);
+                ctx.handle().read(|state| caller.hide_other_jobs(state, &mut problem.detail));
             }
             problem.request_id = name.map_or_else(String::new, |name| name.0.to_string());
             let response =

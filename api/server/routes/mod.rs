@@ -77,7 +77,7 @@ mod suggestions;
 mod ask;
 mod docs;
 mod files;
-mod resources;
+pub(crate) mod resources;
 mod runs;
 mod samples;
 mod setup;

@@ -97,8 +97,9 @@ impl Server {
             let refusals = ctx.refusals().run(ctx.handle(), ctx.closing());
             let issues = crate::routes::plane::issues::report::run(&ctx);
             let packs = crate::routes::packs::upgrade::run(&ctx);
+            let defaults = crate::routes::resources::new_defaults::run(&ctx);
             let serving = serve(listener, tls.map(TlsAcceptor::from), &proxies, &ctx, &shutdown);
-            tokio::join!(changes, rights, failures, refusals, issues, packs, serving);
+            tokio::join!(changes, rights, failures, refusals, issues, packs, defaults, serving);
         })
     }
 }

@@ -4,6 +4,7 @@ pub(super) mod accents;
 pub(super) mod apply;
 pub(super) mod echo;
 pub(super) mod fields;
+pub mod masks;
 pub(super) mod read;
 pub(super) mod resource;
 pub(super) mod scalar;

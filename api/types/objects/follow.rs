@@ -27,14 +27,14 @@ pub struct Follow {
     pub username: Option<String>,
     /// The password of that user.
     pub password: Option<Credential>,
-    /// Further headers for `url`. Everybody who may read the cluster sees them: write a key as `{secret: NAME}`.
+    /// Further headers for `url`. A value may be `{secret: NAME}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, Text>,
     /// The certificates to trust for `url`, in PEM. They replace the system's trusted certificates.
     pub ca: Option<Text>,
     /// A script that prints the inventory. It gets the argument `--list`, as from Ansible.
     pub script: Option<Text>,
-    /// Environment variables of `script`. Everybody who may read the cluster sees them: write a password as `{secret: NAME}`.
+    /// Environment variables of `script`. A value may be `{secret: NAME}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, Text>,
     /// The host on which `script` runs. Empty: it runs in a peer's sandbox.
@@ -42,8 +42,7 @@ pub struct Follow {
     pub node: Option<Name>,
     /// Take only the hosts of this group of the inventory, with its children.
     pub group: Option<String>,
-    /// Only these variables or labels of the inventory become labels of the hosts, beside the groups. Empty: all that don't look
-    /// like secrets.
+    /// Only these variables or labels of the inventory become labels of the hosts, beside the groups.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep_labels: Vec<String>,
     /// The time between two readings of the inventory. Default: 1m.
@@ -144,7 +143,11 @@ impl Follow {
         Ok(Some(FollowedInventory {
             source,
             group: self.group,
-            keep_labels: self.keep_labels,
+            keep_labels: if self.keep_labels.is_empty() {
+                vec![rscaler_model::FollowedInventory::ONLY_GROUPS.to_string()]
+            } else {
+                self.keep_labels
+            },
             ssh_profile: self.ssh_profile,
             interval: self.interval.unwrap_or(INTERVAL).into(),
             timeout: self.timeout.unwrap_or(TIMEOUT).into(),
@@ -163,7 +166,12 @@ impl Follow {
     pub(super) fn of_inventory(inventory: &FollowedInventory) -> Follow {
         let common = Follow {
             group: inventory.group.clone(),
-            keep_labels: inventory.keep_labels.clone(),
+            keep_labels: inventory
+                .keep_labels
+                .iter()
+                .filter(|label| *label != rscaler_model::FollowedInventory::ONLY_GROUPS)
+                .cloned()
+                .collect(),
             ssh_profile: inventory.ssh_profile.clone(),
             interval: Some(Span(inventory.interval)).filter(|interval| *interval != INTERVAL),
             timeout: Some(Span(inventory.timeout)).filter(|timeout| *timeout != TIMEOUT),

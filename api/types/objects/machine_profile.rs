@@ -36,7 +36,7 @@ pub struct MachineProfile {
     /// Run the scripts as root on that host, through sudo.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub sudo: bool,
-    /// Environment variables of the scripts. Everybody who may read the profile sees them: write a password as `{secret: NAME}`.
+    /// Environment variables of the scripts. A value may be `{secret: NAME}`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, Text>,
     /// How long one script may take, at most 1h. Default: 5m.

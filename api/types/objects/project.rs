@@ -6,7 +6,7 @@ use crate::documents::variants::same_variants;
 use crate::{Document, FieldError, Fields, Time};
 
 /// A tree of files that Fabric, Ansible and Puppet actions run in. Upload a directory with `rscaler projects push`, or name a git
-/// repository. Everybody who may read actions can read the files.
+/// repository.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Project {

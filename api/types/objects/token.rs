@@ -17,8 +17,8 @@ use crate::{Document, FieldError, Fields, Filter, GivenRights, Grant, Name, Role
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Token {
-    /// What a program with this token may do in the whole control plane: `viewer` reads, `operator` also runs actions, `admin` does everything. Empty:
-    /// only what `grants` and `groups` allow.
+    /// What a program with this token may do in the whole control plane: `push` only pushes samples, `query` only queries them,
+    /// `viewer` reads, `operator` also runs actions, `admin` does everything. Empty: only what `grants` and `groups` allow.
     pub role: Option<Role>,
     /// With `role`: whether terminals may be opened and replayed. Default: yes for operators and admins.
     pub terminals: Option<bool>,
@@ -33,6 +33,9 @@ pub struct Token {
     pub groups: Vec<Name>,
     /// When it stops working: a time, or a duration such as `90d` after it was created. Empty: never.
     pub expires: Option<Expiry>,
+    /// The person who created it, directly or through other tokens, such as `user/ada`.
+    #[schema(read_only)]
+    pub creator: Option<String>,
     /// The secret text of the token. Only in the answer that created it.
     #[schema(read_only)]
     pub token: Option<String>,
@@ -42,7 +45,7 @@ impl Token {
     /// A document with these rights.
     pub fn new(rights: GivenRights, expires: Option<Expiry>) -> Token {
         let GivenRights { role, terminals, secrets, grants, groups } = rights;
-        Token { role, terminals, secrets, grants, groups, expires, token: None }
+        Token { role, terminals, secrets, grants, groups, expires, creator: None, token: None }
     }
 
     /// Returns the token's role, grants and groups.
@@ -64,8 +67,12 @@ impl fmt::Debug for Token {
 
 impl Document for Token {
     const KIND: Kind = Kind::Token;
-    const FILTERS: &'static [Filter<rscaler_model::Token>] =
-        &[("role", "Only those with this role.", |token, _, role| has_role(&token.rights, role))];
+    const FILTERS: &'static [Filter<rscaler_model::Token>] = &[
+        ("role", "Only those with this role.", |token, _, role| has_role(&token.rights, role)),
+        ("creator", "Only those that this person has created, such as `user/ada`.", |token, _, creator| {
+            token.creator.as_deref() == Some(creator)
+        }),
+    ];
     type Content = rscaler_model::Token;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
@@ -74,7 +81,7 @@ impl Document for Token {
 
     fn show(token: &rscaler_model::Token) -> Self {
         let expires = token.expires.map(|at| Expiry::At(at.into()));
-        Token::new((&token.rights).into(), expires)
+        Token { creator: token.creator.clone(), ..Token::new((&token.rights).into(), expires) }
     }
 }
 

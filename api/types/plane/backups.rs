@@ -6,11 +6,11 @@ use crate::{DiagnosisFinding, Time};
 /// Whether the control plane could be restored.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct BackupStatus {
-    /// When the newest good backup was made, by a plan or by hand.
+    /// When the newest good backup was made, by a plan or by hand. Those of plans count only once a key is confirmed.
     pub last: Option<Time>,
     /// All backup plans, by name.
     pub plans: Vec<BackupPlanState>,
-    /// Whether this control plane was restored paused, and has not been resumed.
+    /// Whether this control plane was restored or recovered, and has not been resumed.
     pub paused: bool,
     /// What is wrong with the backups or with the keys for them, and what to do about it.
     pub problems: Vec<DiagnosisFinding>,
@@ -19,9 +19,12 @@ pub struct BackupStatus {
     /// Whether there is a backup, but nobody has confirmed a recovery key or a keyring that opens the newest one.
     #[serde(default)]
     pub needs_key: bool,
+    /// Whether a person has confirmed a recovery key or a keyring that opens new backups.
+    #[serde(default)]
+    pub has_saved_key: bool,
 }
 
-/// What the peers know of the recovery key. They never have its secret half.
+/// What the peers know of the recovery key.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct RecoveryKeyState {
     /// Its public half, as `age-keygen -y` prints it.
@@ -30,6 +33,23 @@ pub struct RecoveryKeyState {
     pub created: Time,
     /// Whether a person has shown that they have it.
     pub confirmed: bool,
+    /// Whether the peers still hold its secret half. They forget it when it is confirmed.
+    #[serde(default)]
+    pub held: bool,
+}
+
+/// The recovery key that the peers have made.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct HeldRecoveryKey {
+    /// The key, which begins with `AGE-SECRET-KEY-1`.
+    pub recovery_key: String,
+}
+
+/// What the end of a pause would start.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ResumePlan {
+    /// A sentence for each kind of work, with the names of its objects.
+    pub starts: Vec<String>,
 }
 
 /// The recovery key for later backups. The client makes it, and sends only its public half.

@@ -9,23 +9,29 @@ use utoipa::ToSchema;
 use crate::documents::variants::same_variants;
 use crate::{FieldError, Labels};
 
-/// What a user or token may do. Each role includes the ones before it:
+/// What a user or token may do:
 ///
-/// - `viewer`: read everything except secrets.
-/// - `operator`: also run and cancel commands, actions and triggers, scale, mute triggers, browse JVMs, and push samples.
+/// - `push`: only push samples.
+/// - `query`: only query series.
+/// - `viewer`: read and query everything except credentials and the content of files.
+/// - `operator`: also read files, run and cancel commands, actions and triggers, scale, mute triggers, browse JVMs, and push samples.
 /// - `admin`: everything.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
-    /// Read everything except secrets.
+    /// Read and query everything except credentials and the content of files.
     Viewer,
-    /// Also run and cancel commands, actions and triggers, scale, mute triggers, browse JVMs, and push samples.
+    /// Also read files, run and cancel commands, actions and triggers, scale, mute triggers, browse JVMs, and push samples.
     Operator,
     /// Also change the configuration and manage the control plane.
     Admin,
+    /// Only push samples.
+    Push,
+    /// Only query series.
+    Query,
 }
 
-same_variants! { Role { Viewer, Operator, Admin } }
+same_variants! { Role { Viewer, Operator, Admin, Push, Query } }
 
 impl Role {
     /// The role as it is written in documents.
@@ -34,6 +40,8 @@ impl Role {
             Role::Viewer => "viewer",
             Role::Operator => "operator",
             Role::Admin => "admin",
+            Role::Push => "push",
+            Role::Query => "query",
         }
     }
 }

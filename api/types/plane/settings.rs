@@ -24,7 +24,7 @@ pub struct Settings {
     #[schema(value_type = Vec<String>)]
     pub raw_only: Vec<rscaler_model::Name>,
     /// How much disk space the samples may take on each peer, such as `10GB`; at least 64KiB. Above it, the oldest are deleted before
-    /// their time. Absent: no limit.
+    /// their time. Until you set it, it is a quarter of the free space, and rises with the disks. Absent: no limit.
     pub keep_bytes: Option<Size>,
     /// The maximum number of series, live and ended: 1000 to 16000000. Above 1572864, the memory limits for series grow in proportion.
     /// Absent: 1572864.
@@ -107,6 +107,7 @@ impl From<Settings> for rscaler_model::Settings {
             keep_five_minutes: settings.keep_five_minutes.into(),
             keep_hours: settings.keep_hours.into(),
             keep_bytes: settings.keep_bytes.map(|size| size.0),
+            is_keep_bytes_chosen: false,
             keep_audit: settings.keep_audit.into(),
             notify: settings.notify,
             repeat: settings.repeat.map(Into::into),

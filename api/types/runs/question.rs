@@ -75,6 +75,8 @@ pub enum Subject {
         /// The path of the script in it.
         path: String,
     },
+    /// How many bytes are free on the disk of your data directory? Answered with a number.
+    FreeSpace,
     /// Which permissions does this EC2 profile need? Answered with an [`crate::Ec2Policy`].
     Ec2Policy(Name),
     /// What does this counter yield? Answered with a [`crate::CounterTrial`].

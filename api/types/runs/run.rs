@@ -36,8 +36,8 @@ pub struct RunRequest {
     #[serde(skip_serializing_if = "Arguments::is_empty")]
     #[schema(value_type = BTreeMap<String, Argument>)]
     pub with: Arguments,
-    /// A script. It is run by `sh`, unless its first line names another program, such as `#!/bin/bash`. The script,
-    /// `args` and `env` are stored with the run, and every viewer can read them: pass secrets as `{secret: NAME}`.
+    /// A script. It is run by `sh`, unless its first line names another program, such as `#!/bin/bash`. Viewers can read
+    /// the script and `args`, but not the values of `env` and `stdin`.
     pub command: Option<Text>,
     /// The name of an action to run.
     #[schema(value_type = Option<String>)]

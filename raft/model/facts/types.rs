@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::level::{FACTS, HOST_IDENTITY};
+use crate::level::{FACTS, HELD_KEYS, HOST_IDENTITY, KEPT_SECRETS};
 use crate::stored;
 
 /// What happened.
@@ -154,6 +154,10 @@ pub enum FactType {
     HostUndrained,
     #[since(HOST_IDENTITY)]
     HostReplaced,
+    #[since(KEPT_SECRETS)]
+    SecretErased,
+    #[since(HELD_KEYS)]
+    RecoveryKeyFetched,
 }
 
 /// Why it happened. For a firing: why the trigger started no run.

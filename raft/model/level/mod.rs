@@ -136,3 +136,15 @@ pub const FREE_WORDING: u16 = 14;
 pub const PRIVATE_FILES: u16 = 14;
 /// The identity file of a data directory has the level of the log as its schema, so that an older program refuses the directory.
 pub const MARKED_DIRECTORIES: u16 = 14;
+
+/// Adds the roles that only push or only query, and a token names its creator.
+pub const NARROW_ROLES: u16 = 14;
+
+/// The earlier value of a deleted or overwritten secret is kept for an undo, and can be erased.
+pub const KEPT_SECRETS: u16 = 14;
+
+/// The peers can hold a recovery key until a person confirms it, and `keep_bytes` follows the disks until a person sets it.
+pub const HELD_KEYS: u16 = 14;
+
+/// A recovered control plane begins paused, and people can start runs during a pause.
+pub const WORKING_PAUSE: u16 = 14;

@@ -21,7 +21,8 @@ pub struct FollowedInventory {
     pub source: InventorySource,
     /// Only the hosts of this group become nodes.
     pub group: Option<String>,
-    /// The inventory's variables that become labels of the nodes. If the list is empty, all variables do.
+    /// The inventory's variables that become labels of the nodes. The list is empty only in objects of 0.5.0 and earlier,
+    /// where all variables do until the upgrade has listed them.
     pub keep_labels: Vec<String>,
     /// The SSH profile of the nodes.
     pub ssh_profile: Option<Name>,
@@ -64,6 +65,8 @@ pub enum InventorySource {
 impl FollowedInventory {
     /// The label of a node that belongs to the inventory. Its value is the host's name there.
     pub const HOST: &str = "inventory-host";
+    /// The only entry of `keep_labels` if no variable becomes a label. The labels of groups are always kept.
+    pub const ONLY_GROUPS: &str = "group.*";
     /// The field of the password in documents.
     pub const PASSWORD: &str = "follow/password";
     /// The field of the token in documents.

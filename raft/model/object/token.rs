@@ -3,7 +3,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::{KindInfo, ObjectContent};
-use crate::level::FIRST;
+use crate::level::{FIRST, NARROW_ROLES};
 use crate::{KIB, Name, References, Rights, Timestamp, ValidationErrors, stored};
 
 /// A bearer token for programs and the CLI.
@@ -18,6 +18,9 @@ pub struct Token {
     pub expires: Option<Timestamp>,
     /// Describes the login, if the token comes from a login at an identity provider.
     pub federated: Option<FederatedLogin>,
+    /// The person who created the token, directly or through other tokens, such as `user/ada`.
+    #[since(NARROW_ROLES)]
+    pub creator: Option<String>,
 }
 
 /// What an identity provider has reported about a person who logged in.
@@ -40,7 +43,7 @@ impl FederatedLogin {
 impl Token {
     /// A token that does not come from an identity provider.
     pub fn new(rights: impl Into<Rights>, hash: TokenHash, expires: Option<Timestamp>) -> Token {
-        Token { rights: rights.into(), hash, expires, federated: None }
+        Token { rights: rights.into(), hash, expires, federated: None, creator: None }
     }
 
     /// Label of a token whose text is in a peer's data directory. Its value is the peer's id. The token is deleted when that

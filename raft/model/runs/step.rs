@@ -132,7 +132,7 @@ pub struct Approval {
 impl Approval {
     /// Of two approvals, the one that needs the higher role.
     pub fn stricter(one: Option<Approval>, other: Option<Approval>) -> Option<Approval> {
-        one.into_iter().chain(other).max_by_key(|approval| approval.role)
+        one.into_iter().chain(other).max_by_key(|approval| approval.role.rank())
     }
 }
 
@@ -276,7 +276,8 @@ impl Step {
                     Duration::from_secs(1),
                     APPROVAL_WAIT_MAX,
                 );
-                errors.require(approval.role != Role::Viewer, &at("approve_role"), "`operator` or `admin`");
+                let may_approve = approval.role.includes(Role::Operator);
+                errors.require(may_approve, &at("approve_role"), "`operator` or `admin`");
             }
             if let Some(timeout) = options.timeout {
                 errors.duration(&at("timeout"), timeout, Duration::from_secs(1), TIMEOUT_MAX);

@@ -23,7 +23,7 @@ pub fn token(role: Role) -> Token {
         groups: vec![name("ops")],
     };
     let hash = TokenHash { key_id: 1, mac: [7; 32] };
-    Token { rights: rights(role), hash, expires: Some(Timestamp(9)), federated: Some(login) }
+    Token { rights: rights(role), hash, expires: Some(Timestamp(9)), federated: Some(login), creator: None }
 }
 
 pub fn identity_provider() -> IdentityProvider {

@@ -419,6 +419,8 @@ variants!(pub roles: Role {
     Role::Viewer => Role::Viewer,
     Role::Operator => Role::Operator,
     Role::Admin => Role::Admin,
+    Role::Push => Role::Push,
+    Role::Query => Role::Query,
 });
 variants!(pub operators: Operator {
     Operator::Greater => Operator::Greater,
@@ -1115,6 +1117,11 @@ pub fn family() -> Vec<Entry> {
         entries(
             "settings-with-series-limits",
             vec![Settings { series_max: Some(50_000), series_per_node: Some(700), ..settings() }],
+        ),
+        entries("settings-with-chosen-limit", vec![Settings { is_keep_bytes_chosen: true, ..settings() }]),
+        entries(
+            "token-with-creator",
+            vec![Token { creator: Some("user/ada".to_string()), ..token(Role::Push) }],
         ),
         entries("settings-with-routes", vec![alerts::settings_with_routes()]),
         entries("settings-with-reminders", vec![alerts::settings_with_reminders()]),

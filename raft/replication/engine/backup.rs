@@ -4,11 +4,13 @@
 //! length u32 | envelope(Backup, Piece)    repeated: the header first, the end last
 //! ```
 //!
-//! Numbers are little-endian. Secrets stay sealed, so a backup needs the control plane's keyring. Each peer keeps the
-//! keyring in its data directory. If there is a recovery key, the piece after the header has the keyring, encrypted for that key.
+//! Numbers are little-endian. Secrets stay sealed, so a backup needs the control plane's keyring. A peer hands this stream out only
+//! [encrypted](super::encrypted_backup). Releases up to 0.5.0 stored it as it is; if they had a recovery key, the piece after the header
+//! has the keyring, encrypted for that key.
 
-use std::io::{self, Cursor, Read};
+use std::io::{self, Read};
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::engine::identity::ControlPlaneId;
@@ -16,10 +18,9 @@ use crate::engine::store::{BlockKey, Error as StoreError, ExportedPart, Manifest
 use rscaler_codec::FormatKind;
 
 /// The schema that this version writes.
-const SCHEMA: u16 = 6;
-/// The encrypted keyring is stored as a section with this offset, and not as a new kind of piece. The command line of earlier releases
-/// verifies each backup that it downloads, and in this form it can still decode and count the piece.
-const KEYRING_OFFSET: u64 = u64::MAX;
+pub(super) const SCHEMA: u16 = 6;
+/// Backups that are not encrypted have their keyring in a section with this offset.
+pub(super) const KEYRING_OFFSET: u64 = u64::MAX;
 
 /// One piece of a backup. The order of the variants is part of the format: only append.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -67,13 +68,24 @@ pub enum Error {
     /// The file is truncated, or its pieces are not the expected ones.
     #[error("the backup is damaged: {0}")]
     Broken(&'static str),
+    /// The keyring is not the one for this backup.
+    #[error("{0}")]
+    WrongKeyring(String),
+    /// A piece can't be encrypted.
+    #[error("the backup can't be encrypted")]
+    Encryption(#[from] rscaler_model::secrets::Error),
     /// The snapshot cannot be read.
     #[error("the snapshot cannot be read")]
     Store(#[from] StoreError),
 }
 
 fn encode(piece: &Piece) -> Result<Vec<u8>, rscaler_codec::Error> {
-    let sealed = rscaler_codec::encode(FormatKind::Backup, SCHEMA, piece)?;
+    encode_frame(SCHEMA, piece)
+}
+
+/// Encodes a value in an envelope, after its length.
+pub(super) fn encode_frame(schema: u16, value: &impl Serialize) -> Result<Vec<u8>, rscaler_codec::Error> {
+    let sealed = rscaler_codec::encode(FormatKind::Backup, schema, value)?;
     let mut out = u32::try_from(sealed.len()).unwrap_or(u32::MAX).to_le_bytes().to_vec();
     out.extend_from_slice(&sealed);
     Ok(out)
@@ -84,20 +96,8 @@ pub fn pieces(
     control_plane: ControlPlaneId,
     snapshot: &SnapshotHandle,
 ) -> Result<impl Iterator<Item = Result<Vec<u8>, Error>> + use<>, Error> {
-    pieces_with(control_plane, snapshot, None)
-}
-
-/// Works like [`pieces`], and can also include the keyring, encrypted for the recovery key.
-pub(crate) fn pieces_with(
-    control_plane: ControlPlaneId,
-    snapshot: &SnapshotHandle,
-    keyring: Option<Vec<u8>>,
-) -> Result<impl Iterator<Item = Result<Vec<u8>, Error>> + use<>, Error> {
-    let mut first = vec![encode(&Piece::Header { control_plane, manifest: snapshot.manifest().encode()? })?];
-    if let Some(bytes) = keyring {
-        first.push(encode(&Piece::Section { offset: KEYRING_OFFSET, bytes })?);
-    }
-    let mut count = first.len() as u64;
+    let first = [encode(&Piece::Header { control_plane, manifest: snapshot.manifest().encode()? })?];
+    let mut count = 1;
     let mut parts = Some(snapshot.export());
     let rest = std::iter::from_fn(move || {
         let piece = match parts.as_mut()?.next() {
@@ -118,49 +118,6 @@ pub(crate) fn pieces_with(
         Some(encode(&piece).map_err(Error::from))
     });
     Ok(first.into_iter().map(Ok).chain(rest))
-}
-
-/// Reads the beginning of a backup and keeps these bytes, so that the backup can then be read again from its first byte.
-pub struct Peeked<R> {
-    read: Vec<u8>,
-    rest: R,
-}
-
-impl<R: Read> Peeked<R> {
-    /// Wraps `source` without reading from it.
-    pub fn new(source: R) -> Peeked<R> {
-        Peeked { read: Vec::new(), rest: source }
-    }
-
-    /// The keyring as it was encrypted for the recovery key. `None` if the backup was made without one.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub fn encrypted_keyring(&mut self) -> Result<Option<Vec<u8>>, Error> {
-        let mut reader = match Reader::begin_with_schema(self, SCHEMA) {
-            Ok((reader, ..)) => reader,
-            // A header with another schema is assumed to come from the first release, whose backups have no keyring.
-            Err(Error::Format(_)) => return Ok(None),
-            Err(error) => return Err(error),
-        };
-        match reader.next_piece()? {
-            Piece::Section { offset: KEYRING_OFFSET, bytes } => Ok(Some(bytes)),
-            _ => Ok(None),
-        }
-    }
-
-    /// Returns a reader for the whole backup, including the bytes that were already read.
-    pub fn whole(self) -> impl Read + use<R> {
-        Cursor::new(self.read).chain(self.rest)
-    }
-}
-
-impl<R: Read> Read for Peeked<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.rest.read(buffer)?;
-        self.read.extend_from_slice(&buffer[..count]);
-        Ok(count)
-    }
 }
 
 /// Reads a backup. Keeps one piece in memory at a time.
@@ -211,24 +168,29 @@ impl<R: Read> Reader<R> {
         }
     }
 
-    fn next_piece(&mut self) -> Result<Piece, Error> {
-        let mut length = [0; 4];
-        self.source.read_exact(&mut length).map_err(read_error)?;
-        let length = u32::from_le_bytes(length) as usize;
-        if length > rscaler_codec::BYTES_MAX + rscaler_codec::HEADER_BYTES {
-            return Err(Error::Broken("a piece is longer than the format allows"));
-        }
-        let mut bytes = vec![0; length];
-        self.source.read_exact(&mut bytes).map_err(read_error)?;
+    pub(super) fn next_piece(&mut self) -> Result<Piece, Error> {
         self.read += 1;
-        Ok(rscaler_codec::decode(FormatKind::Backup, self.schema, &bytes)?)
+        read_frame(&mut self.source, self.schema)
     }
+}
+
+/// Reads what [`encode_frame`] has written.
+pub(super) fn read_frame<T: DeserializeOwned>(source: &mut impl Read, schema: u16) -> Result<T, Error> {
+    let mut length = [0; 4];
+    source.read_exact(&mut length).map_err(read_error)?;
+    let length = u32::from_le_bytes(length) as usize;
+    if length > rscaler_codec::BYTES_MAX + rscaler_codec::HEADER_BYTES {
+        return Err(Error::Broken("a piece is longer than the format allows"));
+    }
+    let mut bytes = vec![0; length];
+    source.read_exact(&mut bytes).map_err(read_error)?;
+    Ok(rscaler_codec::decode(FormatKind::Backup, schema, &bytes)?)
 }
 
 fn read_error(error: io::Error) -> Error {
     match error.kind() {
         io::ErrorKind::UnexpectedEof => Error::Broken("it ends too early"),
-        _ => Error::Io(error),
+        _ => error.downcast().unwrap_or_else(Error::Io),
     }
 }
 

@@ -6,8 +6,10 @@
 
 pub mod backup;
 pub mod consensus;
+pub mod encrypted_backup;
 pub mod identity;
 pub mod network;
+pub mod peeked_backup;
 pub mod priority;
 pub mod store;
 pub(crate) mod wakeups;

@@ -57,7 +57,7 @@ impl Backups {
         Err(snapshot_timed_out())
     }
 
-    /// The bytes of a backup of `snapshot`, piece by piece. Each step reads from disk.
+    /// The bytes of a backup of `snapshot`, piece by piece and not yet encrypted. Each step reads from disk.
     ///
     /// # Errors
     /// [`crate::engine::backup::Error`].
@@ -69,21 +69,6 @@ impl Backups {
         crate::engine::backup::Error,
     > {
         crate::engine::backup::pieces(self.control_plane, snapshot)
-    }
-
-    /// Works like [`Backups::pieces`], and can also include the keyring, encrypted for the recovery key.
-    ///
-    /// # Errors
-    /// [`crate::engine::backup::Error`].
-    pub fn pieces_with(
-        &self,
-        snapshot: &SnapshotHandle,
-        keyring: Option<Vec<u8>>,
-    ) -> Result<
-        impl Iterator<Item = Result<Vec<u8>, crate::engine::backup::Error>> + use<>,
-        crate::engine::backup::Error,
-    > {
-        crate::engine::backup::pieces_with(self.control_plane, snapshot, keyring)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Recovers a control plane from one surviving peer after a majority of the voters is permanently lost.
 //!
 //! The data is opened and repaired as at a start. Then entries are appended to the survivor's own log and synced together: a membership with
-//! this peer only, a request for a new key that no other peer has, and the removal of all others. The peer applies them
+//! this peer only, a request for a new key that no other peer has, the removal of all others, and a pause. The peer applies them
 //! like any other entries when it starts. So after an interruption the peer is either as before or recovered. The other
 //! peers are refused like any removed peer.
 //!
@@ -28,6 +28,7 @@ use crate::engine::store::{Fatal, MembershipRecord, Opened, Store, StoreConfig, 
 use rscaler_codec::FormatKind;
 use rscaler_command::payload::Payload;
 use rscaler_command::{Command, Proposal};
+use rscaler_model::level::FEATURE_LEVEL;
 use rscaler_model::{Actor, LogPosition, Peer, PeerId, PeerRole, Timestamp};
 use rscaler_state::State;
 
@@ -91,7 +92,7 @@ pub async fn survey_with_damage(dir: &Path) -> Result<(Survivor, Option<LogDamag
     Ok(found)
 }
 
-/// Makes a stopped peer the only one of its control plane. It keeps all entries that it has. Then start it as usual.
+/// Makes a stopped peer the only one of its control plane. It keeps all entries that it has, and begins paused. Then start it as usual.
 ///
 /// # Errors
 /// Like [`survey`], and if the peer was removed from the control plane.
@@ -272,7 +273,14 @@ impl StoppedPeer {
             newest_key: self.data.keyring()?.newest(),
             wall: rscaler_handle::wall_clock(),
         };
-        for command in [alone, vote].into_iter().chain(others.map(Command::RemovePeer)) {
+        // The pause needs today's level, and this program may be the first of its version to open the data.
+        let announce = Command::AnnouncePeer {
+            peer: own,
+            peer_addr: row.peer_addr.clone(),
+            feature_level: FEATURE_LEVEL,
+        };
+        let pause = [announce, Command::UseLevel(FEATURE_LEVEL), Command::Pause];
+        for command in [alone, vote].into_iter().chain(others.map(Command::RemovePeer)).chain(pause) {
             let proposal = Proposal { request: None, origin: Actor::System.into(), command };
             records.push(Record::Normal(Payload::encode(&proposal).map_err(store::Error::from)?.0));
         }

@@ -15,8 +15,10 @@ use super::{Error, PeerConfig, PeerSetup, legacy};
 use crate::engine::backup;
 use crate::engine::backup::Piece;
 use crate::engine::consensus::read_state;
+use crate::engine::encrypted_backup::{self, Decrypted};
 use crate::engine::identity::{self, ControlPlaneId, Identity, Origin};
 use crate::engine::network::certificate;
+use crate::engine::peeked_backup::Peeked;
 use crate::engine::store::wal::Expected;
 use crate::engine::store::{
     Applied, BlockKey, Changes, Fatal, Incoming, MembershipRecord, Opened, Store, StoredMembership, Wanted,
@@ -39,7 +41,7 @@ pub fn read_keyring(bytes: &[u8]) -> Result<Keyring, rscaler_codec::Error> {
 }
 
 /// Restores a backup into the data directory of `config`, which must not belong to a peer yet. The result is the first
-/// peer of a new control plane with the data of `source`. Then start it like any peer.
+/// peer of a new, paused control plane with the data of `source`. Then start it like any peer.
 ///
 /// # Errors
 /// [`Error`]. What was restored until then is deleted.
@@ -48,11 +50,10 @@ pub async fn restore(
     old: &Keyring,
     source: impl Read + Send + 'static,
 ) -> Result<Identity, Error> {
-    restore_as(config, old, Box::new(source), false, None).await
+    restore_as(config, old, Box::new(source), None).await
 }
 
-/// Works like [`restore`]. If `is_paused` is true, the new control plane contacts nothing until it is resumed. `recovery_key` is the
-/// public half of the key that has decrypted the backup's keyring.
+/// Works like [`restore`]. `recovery_key` is the public half of the key that has decrypted the backup's keyring.
 ///
 /// # Errors
 /// Those of [`restore`].
@@ -60,7 +61,6 @@ pub async fn restore_as(
     config: PeerConfig,
     old: &Keyring,
     source: Box<dyn Read + Send>,
-    is_paused: bool,
     recovery_key: Option<[u8; 32]>,
 ) -> Result<Identity, Error> {
     let setup = PeerSetup::new(config)?;
@@ -68,7 +68,7 @@ pub async fn restore_as(
     if let Some(path) = setup.data.stored().first() {
         return Err(Error::left_over(path));
     }
-    let restored = Box::pin(restore_into(&setup, old, source, is_paused, recovery_key)).await;
+    let restored = Box::pin(restore_into(&setup, old, source, recovery_key)).await;
     if restored.is_err() {
         for path in &setup.data.stored() {
             // If this fails, the next attempt says that files are left.
@@ -82,14 +82,13 @@ async fn restore_into(
     setup: &PeerSetup,
     old: &Keyring,
     source: Box<dyn Read + Send>,
-    is_paused: bool,
     recovery_key: Option<[u8; 32]>,
 ) -> Result<Identity, Error> {
     let (wal, opened) = open_store(&setup.data, Expected::Nothing, Fatal::new()).await?;
     let Opened::Ready(store) = opened else {
         return Err(Error::Founding("the data directory is not empty".to_string()));
     };
-    let (beginning, source) = peek(source).await?;
+    let (beginning, source) = peek(decrypt(source, old).await?).await?;
     let state = if legacy::is_backup(&beginning) {
         legacy::receive(&store, old, source).await?
     } else {
@@ -115,8 +114,7 @@ async fn restore_into(
     })?;
     opens_secrets(&keyring, &state, &Kind::ALL)?;
     let fingerprint = certificate::fingerprint(&key)?;
-    let peer = save_first_state(setup, &store, state, fingerprint, keyring.newest(), is_paused, recovery_key)
-        .await?;
+    let peer = save_first_state(setup, &store, state, fingerprint, keyring.newest(), recovery_key).await?;
 
     let control_plane = ControlPlaneId::generate()?;
     let data = &setup.data;
@@ -139,6 +137,12 @@ async fn restore_into(
 pub async fn verify(source: Box<dyn Read + Send>) -> Result<(), Error> {
     let (beginning, source) = peek(source).await?;
     let read = tokio::task::spawn_blocking(move || {
+        let mut peeked = Peeked::new(source);
+        let is_encrypted = peeked.encryption()?.is_some();
+        let source = peeked.whole();
+        if is_encrypted {
+            return encrypted_backup::verify(source);
+        }
         let mut reader = if legacy::is_backup(&beginning) {
             backup::Reader::begin_with_schema(source, legacy::BACKUP_SCHEMA)?.0
         } else {
@@ -148,6 +152,19 @@ pub async fn verify(source: Box<dyn Read + Send>) -> Result<(), Error> {
         Ok(())
     });
     read.await.map_err(|error| Error::Founding(error.to_string()))?.map_err(Error::Backup)
+}
+
+/// Returns the backup inside its encryption, if it has one.
+async fn decrypt(source: Box<dyn Read + Send>, keyring: &Keyring) -> Result<Box<dyn Read + Send>, Error> {
+    let keyring = keyring.clone();
+    let begun = tokio::task::spawn_blocking(move || -> Result<Box<dyn Read + Send>, backup::Error> {
+        let mut peeked = Peeked::new(source);
+        Ok(match peeked.encryption()? {
+            Some(_) => Box::new(Decrypted::begin(peeked.whole(), keyring)?),
+            None => Box::new(peeked.whole()),
+        })
+    });
+    begun.await.map_err(|error| Error::Founding(error.to_string()))?.map_err(Error::Backup)
 }
 
 /// Returns the first bytes of a backup, which say what format it has, and the whole backup.
@@ -248,7 +265,6 @@ async fn save_first_state(
     mut state: State,
     key: Fingerprint,
     newest_key: u32,
-    is_paused: bool,
     recovery_key: Option<[u8; 32]>,
 ) -> Result<PeerId, Error> {
     let index = store.checkpointed().borrow().saturating_sub(1);
@@ -263,9 +279,7 @@ async fn save_first_state(
         feature_level: setup.config.feature_level,
     };
     let peer = state.refound(index, founder);
-    if is_paused {
-        state.pause_plane();
-    }
+    state.pause_plane();
     if let Some(public) = &recovery_key {
         state.restored_with_recovery_key(public);
     }

@@ -92,10 +92,15 @@ impl State {
         progress
     }
 
-    /// When the newest good backup was made, by a plan or by hand.
+    /// When the newest backup was stored, by a plan or by hand.
     pub fn last_backup(&self) -> Option<Timestamp> {
         let planned = self.backups.by_plan.iter().filter_map(|(_, row)| Some(row.last.as_ref()?.at));
         planned.chain(self.globals.backup_downloaded).max()
+    }
+
+    /// When a client last wrote a whole backup.
+    pub fn last_downloaded_backup(&self) -> Option<Timestamp> {
+        self.globals.backup_downloaded
     }
 
     /// Returns the id of the newest key in a confirmed copy of the keyring.
@@ -129,6 +134,11 @@ impl State {
                 }
                 self.set_recovery_key(origin, *public);
             }
+            BackupChange::HoldRecoveryKey { public, secret } => {
+                self.check_no_other_recovery_key(public)?;
+                self.set_recovery_key(origin, *public);
+                self.globals.held_recovery_key = Some(secret.clone());
+            }
             BackupChange::RecoveryKeySaved(public) => self.confirm_recovery_key(origin, public)?,
         }
         Ok(Reply::Done)
@@ -140,7 +150,7 @@ impl State {
         maker: Executor,
         after: Option<Timestamp>,
     ) -> Result<(), Rejection> {
-        self.check_not_paused()?;
+        self.check_not_isolated()?;
         if self.object(Kind::BackupPlan, plan).is_none() {
             return Err(Rejection::not_found("backup-plan", plan));
         }

@@ -1,4 +1,5 @@
-//! The recovery key. Each backup carries the keyring, encrypted for it. Only people have its secret half.
+//! The recovery key. Each backup carries the keyring, encrypted for it. The peers hold its secret half only until a
+//! person confirms that it is saved.
 
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +22,17 @@ pub struct RecoveryKey {
     pub has_backup: bool,
 }
 
+impl RecoveryKey {
+    /// The path for which the secret half is sealed.
+    pub const PATH: &str = "recovery-key";
+}
+
 impl State {
+    /// The secret half of the recovery key, if the peers have made it and nobody has confirmed it yet.
+    pub fn held_recovery_key(&self) -> Option<&rscaler_model::Sealed> {
+        self.globals.held_recovery_key.as_ref()
+    }
+
     /// The key for which backups are made.
     pub fn recovery_key(&self) -> Option<&RecoveryKey> {
         self.globals.recovery_key.as_ref()
@@ -32,6 +43,7 @@ impl State {
     pub fn restored_with_recovery_key(&mut self, public: &[u8; 32]) {
         if let Some(key) = self.globals.recovery_key.as_mut().filter(|key| key.public == *public) {
             key.is_confirmed = true;
+            self.globals.held_recovery_key = None;
             self.globals_changed.set();
         }
     }
@@ -40,7 +52,7 @@ impl State {
         if self.recovery_key().is_none_or(|key| key.public == *public) {
             return Ok(());
         }
-        let message = "there is a recovery key already, and it can't be shown again. If it is lost, make another one with \
+        let message = "there is a recovery key already. If it is lost, make another one with \
                        `rscaler recovery-key create --replace`";
         Err(Rejection::conflict(message.to_string()))
     }
@@ -52,6 +64,7 @@ impl State {
             None => FactType::RecoveryKeyCreated,
         };
         let created = self.globals.clock.wall;
+        self.globals.held_recovery_key = None;
         self.globals.recovery_key =
             Some(RecoveryKey { public, created, is_confirmed: false, has_backup: false });
         self.globals_changed.set();
@@ -80,6 +93,7 @@ impl State {
             return Err(Rejection::conflict(message.to_string()));
         }
         key.is_confirmed = true;
+        self.globals.held_recovery_key = None;
         self.globals_changed.set();
         self.record(origin.clone(), NewFact::new(FactType::RecoveryKeyConfirmed));
         Ok(())

@@ -149,6 +149,7 @@ impl State {
                     .peer(*peer)
                     .with(FactDetail::Duration(Duration::from_secs(u64::from(*seconds_left))))
             }
+            Activity::RecoveryKey => NewFact::new(FactType::RecoveryKeyFetched),
             Activity::Backup => NewFact::new(FactType::BackupRequested),
             Activity::LeaderTransfer(peer) => NewFact::new(FactType::LeaderTransferRequested).peer(*peer),
         };

@@ -222,7 +222,7 @@ impl State {
 
     /// The webhook of the setting `heartbeat`, if it is the job of `peer` to call it.
     pub fn heartbeat_of(&self, peer: PeerId) -> Option<(Name, Arc<Action>)> {
-        if self.is_plane_paused() {
+        if self.is_plane_isolated() {
             return None;
         }
         let name = self.settings().heartbeat.as_ref()?;

@@ -85,6 +85,7 @@ impl State {
         versioned::record_changes(self, origin, &preview);
         let departures = self.keep_samples_of_leavers(&preview, &keys);
         let hosts = versioned::keep_dependent_rows(self, origin, &preview, departures);
+        versioned::keep_secrets(self, &preview);
         self.count_nodes_of_people(&preview, &keys);
         self.put_objects(&preview, &keys);
         self.give_back(returning);

@@ -1,7 +1,8 @@
 //! When a change removes data that belongs to an object, this module keeps the data for a day, so that
 //! [`rscaler_command::Command::Undo`] can restore it. Another object that gets the same name inherits nothing.
 //!
-//! This applies if a change deletes an object, gives a host another cluster or address, unmarks a job as a release, or removes a password.
+//! This applies if a change deletes an object, gives a host another cluster or address, unmarks a job as a release, removes a password, or
+//! overwrites a secret.
 //!
 //! The leader also sends `Undo` when an inventory lists a removed host again. That host gets its keys and releases back only after
 //! [`crate::identity`] has checked its SSH key, because no person has confirmed that it is the same machine and was not reinstalled.
@@ -12,14 +13,17 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::sealed_values::{self, Loss};
+use crate::history::NewFact;
 use crate::limits::{DEPENDENT_ROWS_BYTES, KEPT_FOR};
 use crate::preview::Preview;
 use crate::runs::deliveries::Taken;
 use crate::scaling::dependent_rows::{OfCluster, OfPolicy, OfProfile, Stay};
 use crate::triggers::cooldowns::{KeptRateLimits, RATE_LIMIT_ROWS_MAX};
 use crate::{BackupProgress, Notice, State};
+use rscaler_command::{Outcome, Reply};
 use rscaler_model::{
-    Elapsed, Kind, Meta, Name, Node, Object, ProjectHistory, RecordedKeys, RunId, Spec, Timestamp, stored,
+    Elapsed, FactType, Kind, Meta, Name, Node, Object, Origin, ProjectHistory, RecordedKeys, RunId, Spec,
+    Timestamp, stored,
 };
 
 /// One log entry deletes at most this many expired rows.
@@ -297,6 +301,15 @@ impl State {
         }
     }
 
+    /// Applies [`rscaler_command::Command::EraseSecret`].
+    pub(crate) fn erase_secret(&mut self, origin: &Origin, name: &Name) -> Outcome {
+        for number in Vec::from_iter(self.kept_under(Kind::Secret, name).map(|(number, _)| number)) {
+            self.remove_kept(number);
+        }
+        self.record(origin.clone(), NewFact::new(FactType::SecretErased).object(Kind::Secret, name));
+        Ok(Reply::Done)
+    }
+
     /// Deletes the kept files of the project that was deleted first. Returns false if none are kept.
     pub(crate) fn forget_deleted_project(&mut self) -> bool {
         let from = self.objects.kept_by_name.range((Kind::Project, Name::first(), 0)..);
@@ -355,13 +368,12 @@ pub(super) fn keep_dependent_rows(
     preview: &Preview,
     mut departures: BTreeMap<Name, Vec<u64>>,
 ) {
-    let now = state.globals.clock;
-    let until = now.elapsed + KEPT_FOR;
+    let until = state.globals.clock.elapsed + KEPT_FOR;
     let mut rate_limit_rows = RATE_LIMIT_ROWS_MAX;
     for (changed, (before, after)) in preview.changed.iter().zip(&preview.objects) {
         let name = &changed.name;
         let Some(object) = before else { continue };
-        // Keep nothing for access objects and secrets, because an undo must never restore revoked access or a deleted secret.
+        // An undo must never restore revoked access. Secrets are left to `keep_secrets`.
         if changed.kind.is_of_access() || changed.kind == Kind::Secret {
             continue;
         }
@@ -387,19 +399,37 @@ pub(super) fn keep_dependent_rows(
             dependent_rows.departures = departures.remove(name).unwrap_or_default();
             dependent_rows.stay = state.stay_of(name).map(Box::new);
         }
-        let kept = Kept {
-            name: name.clone(),
-            object: if keeps_values { Arc::clone(object) } else { sealed_values::erased(name, object) },
-            is_deleted: after.is_none(),
-            was_name_taken: false,
-            at: now.wall,
-            until,
-            dependent_rows,
-        };
-        let number = state.objects.kept.iter().next_back().map_or(0, |(last, _)| last + 1);
-        state.index_kept_row(number, &kept);
-        state.objects.kept.insert(number, kept);
+        let object = if keeps_values { Arc::clone(object) } else { sealed_values::erased(name, object) };
+        keep(state, name, object, after.is_none(), dependent_rows);
     }
+}
+
+/// Saves the secrets that these changes delete or overwrite, for an undo. Must be called before the changes are made.
+pub(super) fn keep_secrets(state: &mut State, preview: &Preview) {
+    for (changed, (before, after)) in preview.changed.iter().zip(&preview.objects) {
+        let is_lost = |old: &&Arc<Object>| {
+            matches!(old.spec, Spec::Secret(_)) && after.as_ref().map(|new| &new.spec) != Some(&old.spec)
+        };
+        for old in before.iter().filter(is_lost) {
+            keep(state, &changed.name, Arc::clone(old), after.is_none(), DependentRows::default());
+        }
+    }
+}
+
+fn keep(
+    state: &mut State,
+    name: &Name,
+    object: Arc<Object>,
+    is_deleted: bool,
+    dependent_rows: DependentRows,
+) {
+    let now = state.globals.clock;
+    let (at, until) = (now.wall, now.elapsed + KEPT_FOR);
+    let kept =
+        Kept { name: name.clone(), object, is_deleted, was_name_taken: false, at, until, dependent_rows };
+    let number = state.objects.kept.iter().next_back().map_or(0, |(last, _)| last + 1);
+    state.index_kept_row(number, &kept);
+    state.objects.kept.insert(number, kept);
 }
 
 /// Whether a kept object can return as `spec`. `present` is the object that has its name now.

@@ -379,7 +379,7 @@ fn overwriting_a_password_erases_the_one_that_was_kept_of_it() {
 }
 
 #[test]
-fn the_oldest_objects_make_room_and_no_secret_is_kept() {
+fn the_oldest_objects_make_room_and_a_secret_is_kept_until_it_is_erased() {
     let mut driver = fleet(&[]);
     let at = driver.state.clock().wall;
     for file in ["a", "b", "c"] {
@@ -392,5 +392,7 @@ fn the_oldest_objects_make_room_and_no_secret_is_kept() {
     let secret = testing::specs().into_iter().find(|spec| spec.kind() == Kind::Secret).unwrap();
     driver.put("leaked", secret);
     driver.try_delete(Kind::Secret, "leaked").unwrap();
+    assert!(is_kept(&driver, Kind::Secret, "leaked"));
+    driver.apply(Command::EraseSecret(name("leaked"))).unwrap();
     assert!(!is_kept(&driver, Kind::Secret, "leaked"));
 }

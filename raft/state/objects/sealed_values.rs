@@ -1,6 +1,6 @@
 //! The passwords and keys in objects. Those that a change has removed stay sealed in [`super::dependent_rows`], so that it can be undone.
 //!
-//! An edit that overwrites a value keeps none, because people do that to get rid of one.
+//! An edit that overwrites such a value keeps none, because people do that to get rid of one. Secrets keep theirs.
 
 use std::sync::Arc;
 

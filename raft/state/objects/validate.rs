@@ -130,10 +130,7 @@ fn follow_jumps(draft: &Draft<'_>, from: Option<&Name>, profile: &Name) -> Resul
             return Err(JumpError::TooMany);
         }
         match draft.spec(Kind::Node, &jump) {
-            Some(Spec::Node(node)) => match &node.ssh_profile {
-                Some(next) => profile = next.clone(),
-                None => return Err(JumpError::NoProfile(jump)),
-            },
+            Some(Spec::Node(node)) => profile = node.ssh_profile.clone().ok_or(JumpError::NoProfile(jump))?,
             _ => return Ok(()),
         }
     }

@@ -12,6 +12,7 @@ use rscaler_model::{Action, Kind, Name, Origin, SeriesId, Settings, Spec, Valida
 crate::versioned_rules! {
     fn keep_dependent_rows(state: &mut State, origin: &Origin, preview: &Preview, departures: BTreeMap<Name, Vec<u64>>)
         -> HostChanges = keep_for_undo_and_return;
+    fn keep_secrets(state: &mut State, preview: &Preview) = dependent_rows::keep_secrets;
     fn goes_with_host(state: &State, spec: &Spec) -> bool = mutes::goes_with_host;
     fn delay_deletions(state: &mut State, origin: &Origin, wanted: &Settings)
         = deletion_delay::delay_deletions;

@@ -341,6 +341,7 @@ impl State {
         self.disown_machines();
         self.forget_backups();
         self.globals.is_paused = false;
+        self.globals.recovered_after = None;
         versioned::keep_queued_messages(self);
         // Runs that were not finished when the backup was made may have ended since. They must not be carried out again.
         for run in self.runs.open().clone() {

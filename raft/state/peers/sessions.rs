@@ -189,11 +189,13 @@ impl State {
         self.dispatch();
     }
 
-    /// Returns the sessions of the peers that get new work. Drained peers are included only if there are no other peers.
+    /// Returns the sessions of the peers that read hosts and send messages.
     pub(crate) fn working_sessions(&self) -> Vec<(PeerId, &Arc<Session>)> {
-        if self.is_plane_paused() {
-            return Vec::new();
-        }
+        if self.is_plane_isolated() { Vec::new() } else { self.available_sessions() }
+    }
+
+    /// Returns the sessions of the peers that get new tasks. Drained peers are included only if there are no other peers.
+    pub(crate) fn available_sessions(&self) -> Vec<(PeerId, &Arc<Session>)> {
         let staying = || self.sessions().filter(|(_, session)| !session.draining);
         let working: Vec<_> = staying().filter(|(peer, _)| !self.is_drained(*peer)).collect();
         if working.is_empty() { staying().collect() } else { working }

@@ -20,10 +20,10 @@ pub use crate::triggers::built_in::{disk_forecast, last_evaluation};
 /// Plan revisions are stored for at most this many planners.
 const PLANNERS_MAX: usize = 64;
 
-/// The [`Plan::revision`] of a planner's next plan. `None` while the control plane is paused, or if the last tick is not of `term`.
+/// The [`Plan::revision`] of a planner's next plan. `None` while the control plane is isolated, or if the last tick is not of `term`.
 /// A leader that has applied its own first tick has also applied all plans of earlier leaders.
 pub fn next_revision(state: &State, planner: &Name, term: u64) -> Option<u64> {
-    if state.globals.tick_term != term || state.is_plane_paused() {
+    if state.globals.tick_term != term || state.is_plane_isolated() {
         return None;
     }
     Some(state.plans.revisions.get(planner).map_or(0, |revision| **revision))
@@ -44,7 +44,7 @@ struct AlertChanges {
 impl State {
     /// Applies the changes of a plan whose premises still hold. The reply says for each change whether they held.
     pub(crate) fn apply_plan(&mut self, plan: &Plan) -> Outcome {
-        self.check_not_paused()?;
+        self.check_not_isolated()?;
         if next_revision(self, &plan.planner, plan.term) != Some(plan.revision) {
             return Err(Rejection::stale("another plan or another leader came before this plan"));
         }

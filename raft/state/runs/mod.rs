@@ -148,7 +148,7 @@ impl State {
         mut steps: Vec<Planned>,
         retry_of: Option<RunId>,
     ) -> Result<RunId, Rejection> {
-        self.check_not_paused()?;
+        self.check_pause_allows(&cause)?;
         let origin = cause.origin();
         let owner = cause.owner();
         let scope = self.scope_for_job(scope, &steps)?;

@@ -337,10 +337,8 @@ impl State {
                     return Ok(vec![self.existing_node_name(&added?)?]);
                 }
                 let cluster = cluster_of(run)?;
-                match self.newest_node_of(cluster) {
-                    Some(last) => Ok(vec![last.clone()]),
-                    None => Err(TargetError::EmptyCluster { cluster: cluster.clone(), cordoned: None }),
-                }
+                let empty = || TargetError::EmptyCluster { cluster: cluster.clone(), cordoned: None };
+                Ok(vec![self.newest_node_of(cluster).ok_or_else(empty)?.clone()])
             }
             Target::Node | Target::FiringNode => {
                 let node = scope.node.as_ref().ok_or(TargetError::NoNode)?;
@@ -358,10 +356,8 @@ impl State {
     }
 
     fn existing_node_name(&self, name: &Name) -> Result<Name, TargetError> {
-        match self.node(name) {
-            Some(_) => Ok(name.clone()),
-            None => Err(TargetError::MissingNode { name: name.clone() }),
-        }
+        self.node(name).ok_or_else(|| TargetError::MissingNode { name: name.clone() })?;
+        Ok(name.clone())
     }
 
     /// The nodes on which a step with this selector would run, in the order of their names.

@@ -76,7 +76,7 @@ impl State {
 
     pub(super) fn take_samples(&mut self, index: u64, actor: &Actor, batch: &SampleBatch) -> Outcome {
         // Refuse samples during a pause, because triggers would fire but could not start runs.
-        self.check_not_paused()?;
+        self.check_not_isolated()?;
         if batch.rows.len() > SampleBatch::ROWS_MAX || batch.keys.len() > SampleBatch::ROWS_MAX {
             return Err(State::too_many(format!("at most {} samples at once", SampleBatch::ROWS_MAX)));
         }

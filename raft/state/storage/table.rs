@@ -192,6 +192,12 @@ impl<K: RowKey, V: Clone> Table<K, V> {
         self.insert_shared(key, Arc::new(value))
     }
 
+    /// Inserts the row, or removes it if `value` is `None`. Returns the earlier row.
+    pub fn set(&mut self, key: K, value: Option<V>) -> Option<Arc<V>> {
+        let Some(value) = value else { return self.remove(&key) };
+        self.insert(key, value)
+    }
+
     /// Like [`Table::insert`], for a value that is shared.
     pub fn insert_shared(&mut self, key: K, value: Arc<V>) -> Option<Arc<V>> {
         rows_touched(1);

@@ -24,7 +24,7 @@ use rscaler_model::{Cause, Elapsed, Executor, Kind, Name, Needs, Object, Session
 
 /// How long a peer may take to begin a task before the task is assigned again.
 const START_GRACE: Duration = Duration::from_secs(30);
-/// How long a message that is probably outdated is delayed before it is checked again.
+/// How long a message that is probably outdated, or a task that waits for the end of a pause, is delayed before it is checked again.
 const OUTDATED_PAUSE: Duration = Duration::from_secs(2);
 
 /// A peer that could take tasks.
@@ -91,7 +91,7 @@ impl State {
                 .collect();
             let Some(id) = self.tasks.queue.next(&full) else { break };
             let Some((line, needs)) = self.line_of(id) else { break };
-            if holds_attempt(self, id) {
+            if self.waits_for_resume(id) || holds_attempt(self, id) {
                 self.unqueue(id);
                 self.tasks.delay(id, now + OUTDATED_PAUSE);
                 self.enqueue(id, now + OUTDATED_PAUSE);
@@ -125,7 +125,7 @@ impl State {
     }
 
     fn takers(&self) -> Vec<Taker> {
-        self.working_sessions()
+        self.available_sessions()
             .into_iter()
             .map(|(peer, session)| {
                 let tasks = self.tasks.by_peer.get(&peer).copied().unwrap_or(0);

@@ -42,7 +42,7 @@ pub struct RuleProgress {
 
 impl State {
     pub(crate) fn take_evaluations(&mut self, actor: &Actor, evaluations: &[Evaluation]) -> Outcome {
-        self.check_not_paused()?;
+        self.check_not_isolated()?;
         let rows: usize =
             evaluations.iter().map(|evaluation| evaluation.present.len() + evaluation.absent.len()).sum();
         if rows.max(evaluations.len()) > Evaluation::ROWS_MAX {

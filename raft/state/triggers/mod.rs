@@ -367,18 +367,10 @@ impl State {
                 self.triggers.watched.insert(name.clone(), row);
             }
             for (unit, alarm) in changes.alarms {
-                let key = (name.clone(), unit);
-                match alarm {
-                    Some(alarm) => drop(self.triggers.alarms.insert(key, alarm)),
-                    None => drop(self.triggers.alarms.remove(&key)),
-                }
+                self.triggers.alarms.set((name.clone(), unit), alarm);
             }
             for (subject, tracked) in changes.subjects {
-                let key = (name.clone(), subject.clone());
-                let before = match tracked {
-                    Some(tracked) => self.triggers.tracked.insert(key, tracked),
-                    None => self.triggers.tracked.remove(&key),
-                };
+                let before = self.triggers.tracked.set((name.clone(), subject.clone()), tracked);
                 let fires = tracked.is_some_and(|tracked| tracked.phase.is_active());
                 if fires != before.is_some_and(|before| before.phase.is_active()) {
                     self.subject_changed(&name, &subject, fires);

@@ -211,10 +211,7 @@ impl State {
         };
         self.triggers.watching.watches.insert(name.clone(), watch);
         let is_whole = next.is_none();
-        match next {
-            Some(next) => drop(self.triggers.partly_watched.insert(name.clone(), next)),
-            None => drop(self.triggers.partly_watched.remove(name)),
-        }
+        self.triggers.partly_watched.set(name.clone(), next);
         is_whole
     }
 

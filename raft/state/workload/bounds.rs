@@ -33,6 +33,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         Command::OpenSession { .. }
         | Command::CloseSession { .. }
         | Command::DrainPeer { .. }
+        | Command::Pause
         | Command::Resume
         | Command::RemovePeer(_) => left_work + 20 * nodes,
         // A step has a task for each node.
@@ -51,6 +52,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::Renew { .. }
         | Command::ReplaceNode(_)
         | Command::ReclaimMachines { .. }
+        | Command::EraseSecret(_)
         | Command::NoteProvider(_)
         | Command::Cordon { .. }
         | Command::IdentifyHost { .. }

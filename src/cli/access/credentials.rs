@@ -21,9 +21,13 @@ use crate::values;
 /// What somebody may do.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum Role {
-    /// Read everything except secrets
+    /// Only push samples, as an agent does
+    Push,
+    /// Only query series, as Grafana does
+    Query,
+    /// Read everything except credentials and the content of files
     Viewer,
-    /// Also run commands, actions and triggers, scale, mute, and push samples
+    /// Also read files, run commands, actions and triggers, scale, mute, and push samples
     Operator,
     /// Everything
     Admin,
@@ -32,6 +36,8 @@ pub(crate) enum Role {
 impl From<Role> for rscaler_types::Role {
     fn from(role: Role) -> rscaler_types::Role {
         match role {
+            Role::Push => rscaler_types::Role::Push,
+            Role::Query => rscaler_types::Role::Query,
             Role::Viewer => rscaler_types::Role::Viewer,
             Role::Operator => rscaler_types::Role::Operator,
             Role::Admin => rscaler_types::Role::Admin,
@@ -121,11 +127,14 @@ pub enum UserCommand {
         #[arg(value_parser = values::name_of(Kind::User), add = complete::names(Kind::User))]
         name: Option<Name>,
     },
-    /// Delete users
+    /// Delete users; lists the tokens that they created, and offers to delete those too
     Delete {
         /// The users
         #[arg(required = true, value_parser = values::name_of(Kind::User), add = complete::names(Kind::User))]
         names: Vec<Name>,
+        /// Also delete the tokens that they created
+        #[arg(long)]
+        with_tokens: bool,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
@@ -169,7 +178,13 @@ pub enum SecretCommand {
     Create(SecretArgs),
     /// Create or replace a secret with the value from standard input
     Set(SecretArgs),
-    /// Delete secrets
+    /// Erase the earlier values of secrets now, so that `undo` can't bring them back
+    Erase {
+        /// The secrets, which may be deleted ones
+        #[arg(required = true, value_parser = values::name, add = complete::names(Kind::Secret))]
+        names: Vec<Name>,
+    },
+    /// Delete secrets; `undo` can bring them back for a day
     Delete {
         /// The secrets
         #[arg(required = true, value_parser = values::name_of(Kind::Secret), add = complete::names(Kind::Secret))]
@@ -254,8 +269,31 @@ pub(crate) async fn users(client: &Client, format: Format, command: UserCommand)
             Ok(())
         }
         UserCommand::Password { name } => super::password::change(client, name).await,
-        UserCommand::Delete { names, yes } => delete(client, Kind::User, &names, yes).await,
+        UserCommand::Delete { names, with_tokens, yes } => {
+            delete_users(client, &names, with_tokens, yes).await
+        }
     }
+}
+
+/// Deletes users. Programs may depend on the tokens that they created, so those are deleted only on request.
+async fn delete_users(client: &Client, users: &[Name], with_tokens: bool, yes: bool) -> Done {
+    let mut tokens = Vec::new();
+    for user in users {
+        tokens.extend(client.tokens_created_by(user).await?.into_iter().map(|token| token.name));
+    }
+    let list = Vec::from_iter(tokens.iter().map(Name::as_str)).join(" ");
+    if !tokens.is_empty() {
+        eprintln!("tokens that were created by these users: {list}");
+    }
+    delete(client, Kind::User, users, yes).await?;
+    if tokens.is_empty() {
+        return Ok(());
+    }
+    if with_tokens || !yes && confirm(false, "delete these tokens, too").is_ok() {
+        return delete(client, Kind::Token, &tokens, true).await;
+    }
+    eprintln!("these tokens still work: end them with `rscaler tokens delete {list}`");
+    Ok(())
 }
 
 pub(crate) async fn tokens(client: &Client, format: Format, command: TokenCommand) -> Done {
@@ -290,11 +328,23 @@ pub(crate) async fn secrets(client: &Client, format: Format, command: SecretComm
             // Try a patch first, because it keeps the labels that say who owns the secret. If the secret does not exist, create it.
             match client.patch(Kind::Secret, name.as_str(), &secret).await {
                 Err(error) if error.status() == Some(404) => {
-                    client.put(Kind::Secret, name.as_str(), &secret, None).await
+                    client.put(Kind::Secret, name.as_str(), &secret, None).await?;
+                    eprintln!("secret `{name}` is set");
                 }
-                patched => patched,
-            }?;
-            eprintln!("secret `{name}` is set");
+                patched => {
+                    patched?;
+                    eprintln!(
+                        "secret `{name}` is set; for a day, `rscaler undo secret {name}` brings back the value that this replaced"
+                    );
+                }
+            }
+            Ok(())
+        }
+        SecretCommand::Erase { names } => {
+            for name in names {
+                client.erase_secret(&name).await?;
+                eprintln!("the earlier values of secret `{name}` are erased");
+            }
             Ok(())
         }
         SecretCommand::Delete { names, yes } => delete(client, Kind::Secret, &names, yes).await,

@@ -6,6 +6,7 @@ pub(super) mod ec2;
 pub(super) mod follow;
 pub(super) mod import;
 pub(super) mod jmx;
+pub(super) mod key_scan;
 pub(super) mod machines;
 pub(super) mod nodes;
 pub(super) mod scale;

@@ -186,7 +186,7 @@ pub const EXAMPLES: &[(&str, &[&str])] = &[
     ("scale", &["scale web 6", "scale web 6 --for 3h", "scale explain web", "scale replace web --batch 2"]),
     ("ssh", &["ssh web01", "ssh web01 -- df -h", "ssh web01 -N -L 8080:localhost:80"]),
     ("cp", &["cp app.conf web01:/tmp/", "cp -r web01:/var/log/app ."]),
-    ("tokens", &["tokens create ci --job release --expires 90d", "tokens create grafana --role viewer"]),
+    ("tokens", &["tokens create ci --job release --expires 90d", "tokens create grafana --role query"]),
     ("peers", &["peers list", "peers drain p2", "peers token"]),
 ];
 

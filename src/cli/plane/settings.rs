@@ -37,6 +37,15 @@ pub enum HostKeysCommand {
         #[arg(value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node), value_name = "HOST")]
         node: Name,
     },
+    /// Show the keys of hosts that have no recorded key, and record them after you confirm
+    Scan {
+        /// The hosts. Default: all
+        #[arg(value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node), value_name = "HOST")]
+        nodes: Vec<Name>,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// Forget the recorded keys, for example after a host was reinstalled
     Forget {
         /// The host
@@ -107,6 +116,7 @@ pub(crate) async fn host_keys(client: &Client, format: Format, command: HostKeys
             }
             Ok(())
         }
+        HostKeysCommand::Scan { nodes, yes } => crate::fleet::key_scan::scan(client, nodes, yes).await,
         HostKeysCommand::Forget { node } => {
             client.forget_host_keys(node.as_str()).await?;
             eprintln!("host keys of `{node}` are forgotten");

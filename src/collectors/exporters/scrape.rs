@@ -10,6 +10,7 @@ use rscaler_scrape::{Credentials, Dial, Direct, Expectation, Probed, Stream, Tar
 use rscaler_series::SERIES_PER_NODE;
 use rscaler_ssh::Connection;
 use rscaler_ssh::mask::Secrets;
+use rscaler_types::masks::without_query;
 use tokio::time::timeout;
 
 use super::labelling::{needs_relabelling, relabel};
@@ -184,7 +185,7 @@ impl<'a> Reading<'a> {
         let series_max = self.handle.read(|state| state.series().per_node_max()).max(SERIES_PER_NODE) * 2;
         let scraped = target.scrape(dial, Arc::new(move |metric| counter.filter.accepts(metric)), series_max);
         let Ok(scraped) = timeout(limit, scraped).await else {
-            let reason = format!("{} did not answer within {limit:?}", self.url);
+            let reason = format!("{} did not answer within {limit:?}", without_query(&self.url));
             return Err(Failure::new(FailureKind::TimedOut, reason));
         };
         scraped.map(Exposed::whole).map_err(|error| {
@@ -193,7 +194,7 @@ impl<'a> Reading<'a> {
                 rscaler_scrape::Error::Parse(_) => FailureKind::Parse,
                 _ => FailureKind::Http,
             };
-            Failure::new(kind, format!("{}: {}", self.url, self.redacted(error.to_string())))
+            Failure::new(kind, format!("{}: {}", without_query(&self.url), self.redacted(error.to_string())))
         })
     }
 

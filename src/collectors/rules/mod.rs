@@ -141,7 +141,7 @@ pub fn evaluate_rules(handle: Handle, metrics: Arc<Metrics>, tick: Timestamp) ->
 }
 
 fn stored_rules(state: &State) -> Vec<Found> {
-    if state.is_plane_paused() {
+    if state.is_plane_isolated() {
         return Vec::new();
     }
     let kinds = [Kind::Counter, Kind::Trigger].into_iter();

@@ -9,7 +9,7 @@ use clap::Args;
 use futures::StreamExt;
 use rscaler_client::Client;
 use rscaler_model::secrets::Keyring;
-use rscaler_replication::engine::backup::Peeked;
+use rscaler_replication::engine::peeked_backup::Peeked;
 use rscaler_replication::peer::{self, PeerConfig};
 use rscaler_util::durable;
 use tokio::signal::unix::{SignalKind, signal};
@@ -82,9 +82,9 @@ pub(crate) struct RestoreArgs {
     /// With --peers: the file with their secret, only for the printed start command
     #[arg(long, value_name = "FILE", env = "RSCALER_SERVER_PEERS_SECRET_FILE")]
     peers_secret_file: Option<String>,
-    /// Let the copy contact no host, cloud, store or receiver until `rscaler resume`
-    #[arg(long)]
-    paused: bool,
+    /// Has no effect: a restored control plane always begins paused
+    #[arg(long = "paused")]
+    _paused: bool,
 }
 
 pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
@@ -95,29 +95,34 @@ pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
     if args.confirm_keyring {
         return recovery_key::confirm(&client, &args.file).await;
     }
-    let is_dash = args.file == Path::new("-");
-    if is_dash && std::io::stdout().is_terminal() {
-        // Write a file named `-` instead of failing, because version 0.1.0 always did.
-        eprintln!("warning: standard output is a terminal, so the backup goes into a file named `-`");
-        to_file(&client, &args).await?
-    } else if is_dash || args.file == Path::new("/dev/stdout") {
-        to_stdout(&client, args.stale).await?;
-        if is_dash {
-            eprintln!("`-` is standard output: for a file of that name, write `./-`");
-        }
+    let is_stdout = args.file == Path::new("-") || args.file == Path::new("/dev/stdout");
+    if is_stdout {
+        to_stdout(&client, args.stale).await?
     } else {
         to_file(&client, &args).await?
+    }
+    let status = client.backup_status().await?;
+    match status.recovery_key {
+        Some(key) if key.held && !status.has_saved_key => {
+            // The end of the public half tells the keys of several control planes apart.
+            let of_plane = format!("rscaler-{}", &key.public_key[key.public_key.len().saturating_sub(8)..]);
+            let mut file = if is_stdout { of_plane.into() } else { args.file.clone().into_os_string() };
+            file.push(".recovery-key");
+            recovery_key::hand_over(&client, Path::new(&file)).await?;
+        }
+        key => {
+            let needed = if key.is_some_and(|key| !key.held) {
+                "the recovery key"
+            } else {
+                "the keyring of one of the peers"
+            };
+            eprintln!("to restore it, {needed} is needed too: keep a copy apart from this file");
+        }
     }
     if !args.stale {
         // Ignore an error here, because the backup is still good.
         let _ = tokio::time::timeout(REPORT_TIMEOUT, client.backup_written()).await;
     }
-    let status = tokio::time::timeout(REPORT_TIMEOUT, client.backup_status()).await;
-    let needed = match status {
-        Ok(Ok(status)) if status.recovery_key.is_some() => "the recovery key",
-        _ => "the keyring of one of the peers",
-    };
-    eprintln!("to restore it, {needed} is needed too: keep a copy apart from this file");
     Ok(())
 }
 
@@ -313,14 +318,11 @@ pub(crate) async fn restore(args: RestoreArgs) -> Done {
     }
     let api_url = format!("http://{}", args.api);
     let config = PeerConfig::new(&args.data_dir, &args.name, &args.peer, api_url);
-    let identity =
-        peer::restore_as(config, &keyring, source, args.paused, recovery_key).await.map_err(failed)?;
+    let identity = peer::restore_as(config, &keyring, source, recovery_key).await.map_err(failed)?;
     admin_token::request(&args.data_dir)?;
     let token = args.data_dir.join(admin_token::FILE);
     eprintln!("restored as peer {} of a new control plane", identity.peer);
-    if args.paused {
-        eprintln!("it is paused: it contacts no host, cloud, store or receiver until `rscaler resume`");
-    }
+    eprintln!("it is paused: until `rscaler resume`, it contacts nothing by itself, but runs what you start");
     eprintln!("it leaves the machines of the original alone until `rscaler machines reclaim`");
     eprintln!(
         "a cluster with a provider sends no list and deletes nothing until that provider has been asked"
@@ -353,11 +355,18 @@ fn start_command(args: &RestoreArgs) -> String {
     format!("rscaler server --data-dir {}{}", args.data_dir.display(), flags.collect::<String>())
 }
 
-pub(crate) async fn resume(at: &Where) -> Done {
+pub(crate) async fn resume(at: &Where, yes: bool) -> Done {
     let client = connection::open(at)?;
     if !client.backup_status().await?.paused {
         return resume_clusters(&client).await;
     }
+    let starts = client.resume_plan().await?.starts;
+    for line in &starts {
+        rscaler_cli::output::print_line(line)?;
+    }
+    // A script has decided already, but a person has only now seen the list.
+    let is_asked = !starts.is_empty() && std::io::stdin().is_terminal();
+    rscaler_cli::confirm(yes || !is_asked, "resume")?;
     client.resume_plane().await?;
     eprintln!(
         "resumed: this control plane now reads hosts, runs commands, scales clusters and sends messages"

@@ -79,10 +79,14 @@ enum Command {
     RecoveryKey(recovery_key::RecoveryKeyCommand),
     /// Start a new control plane from a backup
     Restore(backup::RestoreArgs),
-    /// Start the work of a control plane restored with --paused
+    /// List what a restored or recovered control plane would start, and end its pause
     ///
     /// If the control plane is not paused, this confirms the hosts of the restored clusters that wait for it.
-    Resume,
+    Resume {
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// Continue after losing most peers, or with a damaged log
     Recover(recover::RecoverArgs),
     /// Print a new admin token if all logins are lost; needs root
@@ -291,7 +295,7 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Demo(args) => run_demo(args, format).await,
         Command::Restore(args) => backup::restore(args).await,
         Command::RecoveryKey(command) => recovery_key::run(&at, format, command).await,
-        Command::Resume => backup::resume(&at).await,
+        Command::Resume { yes } => backup::resume(&at, yes).await,
         Command::Recover(args) => recover::recover(format, args).await,
         Command::Completions { shell } => output::print_line(&complete::script(shell)?),
         Command::AdminToken(args) => admin_token::run(args).await,

@@ -81,13 +81,16 @@ pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
         eprintln!(
             "If there are other survivors, look at them first with --dry-run, and take the one with the highest term and,\n\
              among those, the highest index.\n\
-             Removed for good: {}. Never start them again: let them join anew, with empty data directories.",
+             Removed for good: {}. Never start them again: move their data directories aside, which may hold backups, and let them join anew.",
             names.join(", ")
         );
     }
     confirm(args.yes, &format!("continue with peer {own} alone"))?;
     peer::recover(&args.data_dir).await.map_err(|error| failed(error, &args.data_dir))?;
     eprintln!("done: start peer {own} as usual, and let other peers join with `rscaler peers token`");
+    eprintln!(
+        "it is paused: until `rscaler resume`, it watches and alerts, but repairs, schedules and scales nothing"
+    );
     Ok(())
 }
 

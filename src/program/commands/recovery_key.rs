@@ -1,7 +1,8 @@
-//! `recovery-key`, and how commands read the keys that open backups. The secret half of a recovery key never reaches a peer.
+//! `recovery-key`, and how commands read the keys that open backups.
 
 use std::fs::File;
-use std::io::{IsTerminal, Read};
+use std::io::{IsTerminal, Read, Write};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
@@ -23,7 +24,7 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum RecoveryKeyCommand {
-    /// Make a recovery key, and print it once. It opens every later backup
+    /// Print the recovery key that the peers hold, or else make one. It opens every later backup
     Create {
         /// Replace the present key. Earlier backups still need that one
         #[arg(long)]
@@ -57,7 +58,7 @@ pub(crate) async fn run(at: &Where, format: Format, command: RecoveryKeyCommand)
                 )?;
             }
             eprintln!(
-                "it is shown only now: put it into a password manager, and then run `rscaler recovery-key confirm`"
+                "put it into a password manager, and then run `rscaler recovery-key confirm`: after that, it can't be shown again"
             );
             if replace {
                 eprintln!("keep the old key for the backups from before");
@@ -68,11 +69,38 @@ pub(crate) async fn run(at: &Where, format: Format, command: RecoveryKeyCommand)
     }
 }
 
-/// Makes a key, and gives the peers its public half.
+/// Returns the key that the peers hold. If they hold none, or with `replace`, makes a key, and gives the peers only its public half.
 pub(super) async fn create(client: &Client, replace: bool) -> Result<RecoveryKey, Failure> {
+    if !replace && client.backup_status().await?.recovery_key.is_some_and(|key| key.held) {
+        return fetch(client).await;
+    }
     let key = RecoveryKey::generate();
     client.set_recovery_key(&NewRecoveryKey { public_key: key.public().to_string(), replace }).await?;
     Ok(key)
+}
+
+async fn fetch(client: &Client) -> Result<RecoveryKey, Failure> {
+    Ok(client.fetch_recovery_key().await?.recovery_key.parse::<RecoveryKey>().map_err(anyhow::Error::from)?)
+}
+
+/// Writes the key that the peers hold into a file that only its owner can read. The file may have that key already.
+pub(super) async fn hand_over(client: &Client, file: &Path) -> Done {
+    let key = fetch(client).await?;
+    let has_it = |text: String| text.parse::<RecoveryKey>().is_ok_and(|known| known.public() == key.public());
+    if !std::fs::read_to_string(file).is_ok_and(has_it) {
+        let created = File::options().write(true).create_new(true).mode(0o600).open(file);
+        created.and_then(|mut out| writeln!(out, "{}", key.expose()).and_then(|()| out.sync_all())).map_err(|error| {
+            Failure::Failed(format!(
+                "the backup is written, but its key can't be written to {}: {error}. Get the key with `rscaler recovery-key create`",
+                file.display()
+            ))
+        })?;
+    }
+    let file = file.display();
+    eprintln!(
+        "only the recovery key in {file} opens it: move that key into a password manager, and run `rscaler recovery-key confirm`"
+    );
+    Ok(())
 }
 
 /// Confirms to the peers that a person has the key in `file`.

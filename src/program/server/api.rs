@@ -185,6 +185,7 @@ impl Api for Serving {
         self: Box<Self>,
         nodes: Arc<dyn NodeAccess>,
         forwarder: Forwarder,
+        pushers: rscaler_server::Pushers,
         stop: CancellationToken,
     ) {
         let Serving { bound, backups, space, handle, metrics } = *self;
@@ -193,8 +194,13 @@ impl Api for Serving {
             readiness: vec![Arc::new(Disk(space)), Arc::new(Keys(handle.clone()))],
             nodes,
         };
-        let context =
-            context::Context::forwarding(handle.clone(), hooks, bound.limits, Some(forwarder.clone()));
+        let context = context::Context::forwarding(
+            handle.clone(),
+            hooks,
+            bound.limits,
+            Some(forwarder.clone()),
+            pushers,
+        );
         context.metrics().register(|registry| registry.register_collector(Box::new(forwarder)));
         let shown = context.metrics().clone();
         let counted = Arc::clone(&metrics.metrics);
@@ -260,13 +266,15 @@ impl OwnMetrics {
     fn encode_backups(&self, encoder: &mut DescriptorEncoder<'_>) -> std::fmt::Result {
         let (age, plans, is_paused) = self.handle.read(|state| {
             let now = state.clock().wall;
+            let observed = rscaler_observe::issues::backups::observe(state);
             let plans = state.backup_plans().map(|(name, _)| {
                 let progress = state.backup_progress(name);
-                (name.to_string(), progress.last.map(|last| now.since(last.at)), progress.failure.is_some())
+                let good = progress.last.filter(|_| observed.has_saved_key());
+                (name.to_string(), good.map(|last| now.since(last.at)), progress.failure.is_some())
             });
-            (state.last_backup().map(|at| now.since(at)), plans.collect::<Vec<_>>(), state.is_plane_paused())
+            (observed.last_good().map(|at| now.since(at)), plans.collect::<Vec<_>>(), state.is_plane_paused())
         });
-        let help = "Whether this control plane was restored paused, and has not been resumed.";
+        let help = "Whether this control plane was restored or recovered, and has not been resumed.";
         encode(encoder, "paused", help, &ConstGauge::new(i64::from(is_paused)))?;
         // Manual: The label `plan` names the plan.
         let help = "The age of the last good backup of each plan.";

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use futures::FutureExt;
 use rscaler_backups::Maker;
 use rscaler_handle::Handle;
+use rscaler_replication::engine::encrypted_backup;
 use rscaler_replication::engine::store::{SnapshotHandle, SpaceWatch, enough_bytes};
 use rscaler_replication::peer::{Backups, Peer};
 use rscaler_server::context::{Backup, CopyStream};
@@ -59,12 +60,12 @@ impl Backup for StreamedBackups {
 }
 
 impl StreamedBackups {
-    /// If there is a recovery key, waits until this peer has the current key. The backup then includes the keyring, which must be able
-    /// to decrypt the backup's secrets.
+    /// Waits until this peer has the current key. A removed peer may know the earlier ones, and the keyring in the backup must be able to
+    /// decrypt the backup's secrets.
     async fn until_keyring_is_current(&self) {
-        let (keys, is_needed) = self.handle.read(|state| (*state.keys(), state.recovery_key().is_some()));
+        let keys = self.handle.read(|state| *state.keys());
         let is_in_use = |held: [u8; 32]| keys.current_digest.is_none_or(|digest| digest == held);
-        while is_needed && !self.handle.keyring().digest(keys.current).is_some_and(is_in_use) {
+        while !self.handle.keyring().digest(keys.current).is_some_and(is_in_use) {
             sleep(KEY_PAUSE).await;
         }
     }
@@ -79,7 +80,14 @@ impl StreamedBackups {
     fn stream(&self, snapshot: SnapshotHandle) -> Result<CopyStream, String> {
         let keyring =
             self.encrypted_keyring().map_err(|error| format!("the keyring can't be encrypted: {error}"))?;
-        let pieces = self.backups.pieces_with(&snapshot, keyring).map_err(|error| error.to_string())?;
+        let held = self.handle.keyring();
+        let in_use =
+            held.using(self.handle.read(|state| state.keys().current)).unwrap_or_else(|| (*held).clone());
+        let pieces = self
+            .backups
+            .pieces(&snapshot)
+            .and_then(|pieces| encrypted_backup::encrypt(pieces, in_use, keyring));
+        let pieces = pieces.map_err(|error| error.to_string())?;
         let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
         // Pieces are read from disk as the client receives them. If the client disconnects, reading stops.
         tokio::task::spawn_blocking(move || {

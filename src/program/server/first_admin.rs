@@ -1,4 +1,4 @@
-//! Prepares a new control plane for its first use: a limit for samples, and the first admin.
+//! Prepares a new control plane for its first use: a limit for samples, backups, and the first admin.
 
 use std::path::Path;
 use std::time::Duration;
@@ -28,6 +28,7 @@ pub(super) fn is_missing(handle: &Handle) -> bool {
 /// Creates the token `admin`, and the user `admin` if a password is given.
 pub(super) async fn create(handle: &Handle, config: &Config) -> anyhow::Result<()> {
     limit_samples(handle, &config.data_dir).await?;
+    super::first_backups::create(handle).await.context("cannot set up backups")?;
     let name = Name::new(NAME)?;
     let mut changes = vec![match &config.admin_token {
         // A given token is in no peer's data directory, so it gets no peer label and is not deleted when a peer is removed.
@@ -91,13 +92,12 @@ pub(super) async fn wait(handle: &Handle, config: &Config, count: usize, status:
     }
 }
 
-/// Gives the samples of a new control plane half of the free disk space, so that they can't fill the disk.
+/// Gives the samples of a new control plane their share of the free disk space, so that they can't fill the disk.
 async fn limit_samples(handle: &Handle, data_dir: &Path) -> anyhow::Result<()> {
-    let half = crate::diagnosis::free_bytes(data_dir)? / 2;
-    let unit = if half < 8 << 30 { 1 << 20 } else { 1 << 30 };
+    let share = rscaler_scheduler::share_of_samples(crate::diagnosis::free_bytes(data_dir)?);
     let command = handle.read(|state| {
         let mut settings = state.settings().clone();
-        settings.keep_bytes = Some((half / unit).max(1) * unit);
+        settings.keep_bytes = Some(share);
         Command::PutSettings { settings: Box::new(settings), version: Some(state.settings_version()) }
     });
     handle.submit(Actor::System, command).await.context("cannot set `keep_bytes`")?;

@@ -7,6 +7,7 @@ pub(crate) mod admin_token;
 mod api;
 mod backups;
 mod first_admin;
+mod first_backups;
 mod gate;
 pub(crate) mod leadership;
 mod node_access;
@@ -32,6 +33,7 @@ use futures::future::BoxFuture;
 use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use rscaler_model::Capabilities;
+use rscaler_server::Pushers;
 use rscaler_server::node_access::NodeAccess;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
@@ -71,6 +73,7 @@ pub(crate) trait Api: Send + 'static {
         self: Box<Self>,
         nodes: Arc<dyn NodeAccess>,
         forwarder: Forwarder,
+        pushers: Pushers,
         stop: CancellationToken,
     );
 }
@@ -209,7 +212,8 @@ impl Running {
             (Arc::clone(&targets), pool.clone()),
             demo,
         ));
-        let forwarder = Forwarder::new(handle.clone());
+        let spools = options.machine.as_ref().map(|machine| room::for_spools(&machine.data_dir));
+        let forwarder = Forwarder::new(handle.clone()).spooling(spools);
         let values = handle.clone();
         let read_value =
             move |value: &_| rscaler_inventory::text(&values, value, |_| ()).map_err(|why| why.to_string());
@@ -231,6 +235,7 @@ impl Running {
             options.collectors,
             Arc::clone(&metrics),
         );
+        let pushers = Pushers::default();
         let majority = MajorityWatch::new(
             handle.clone(),
             options.machine.as_ref().map(|machine| machine.data_dir.as_path()),
@@ -246,6 +251,7 @@ impl Running {
                 machine: options.machine,
                 observer: Arc::clone(&observer),
                 forwarder: forwarder.clone(),
+                pushers: pushers.clone(),
                 readings: collectors.read_requests(),
                 majority: majority.clone(),
             },
@@ -260,7 +266,7 @@ impl Running {
             pool.clone(),
             Arc::clone(&terminals),
         );
-        services.start("api", api.serve(Arc::new(access), forwarder, stops.requests.clone()));
+        services.start("api", api.serve(Arc::new(access), forwarder, pushers, stops.requests.clone()));
 
         let capabilities = Capabilities {
             work: [Capabilities::SSH]
@@ -290,6 +296,13 @@ impl Running {
         let leading = leadership::run(handle.clone(), rscaler_handle::wall_clock, stops.leadership.clone());
         services.start_on_own_thread("leadership", leading.boxed());
         services.start("planners", rscaler_scheduler::planning::run(handle.clone()).boxed());
+
+        let (first_backups, stop) = (first_backups::after_upgrade(handle.clone()), stops.collection.clone());
+        let until_stop = async move {
+            stop.run_until_cancelled(first_backups).await;
+            stop.cancelled().await;
+        };
+        services.start("first backups", until_stop.boxed());
 
         let logging = rscaler_scheduler::event_log::run(handle.clone(), stops.event_log.clone());
         services.start("event log", logging.boxed());

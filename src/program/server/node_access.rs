@@ -56,8 +56,6 @@ impl Access {
 #[async_trait]
 impl NodeAccess for Access {
     async fn connect(&self, visitor: Visitor) -> Result<Box<dyn NodeSession>, NotConnected> {
-        let may_contact = self.handle.read(rscaler_state::State::check_not_paused);
-        may_contact.map_err(|paused| NotConnected::Anywhere(paused.message))?;
         let node = &visitor.node;
         let endpoint =
             self.targets.endpoint(node).map_err(|error| NotConnected::Anywhere(error.to_string()))?;

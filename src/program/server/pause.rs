@@ -1,4 +1,4 @@
-//! Holds back the loops that contact other systems while the control plane is paused.
+//! Holds back the loops that contact other systems while a restored control plane is isolated.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Runs `work` once the control plane is not paused, unless `stop` comes first.
+/// Runs `work` once the control plane is not isolated, unless `stop` comes first.
 pub(super) fn after(
     handle: &Handle,
     stop: &CancellationToken,
@@ -20,7 +20,7 @@ pub(super) fn after(
     let stop = stop.clone();
     let resumed = async move {
         // Also wait while the state is empty: a peer that has just joined does not know yet whether the control plane is paused.
-        while handle.read(|state| state.peers().next().is_none() || state.is_plane_paused()) {
+        while handle.read(|state| state.peers().next().is_none() || state.is_plane_isolated()) {
             sleep(POLL_INTERVAL).await;
         }
     };

@@ -39,6 +39,7 @@ pub(crate) struct LocalServices {
     pub machine: Option<Machine>,
     pub observer: Arc<Observer>,
     pub forwarder: Forwarder,
+    pub pushers: rscaler_server::Pushers,
     pub readings: ReadRequests,
     pub majority: MajorityWatch,
 }
@@ -236,12 +237,17 @@ impl Inner {
                 }
                 serde_json::to_vec(&())
             }
+            Subject::FreeSpace => {
+                let machine = self.local.machine.as_ref().ok_or(AnswerError::NoSettings)?;
+                serde_json::to_vec(&crate::diagnosis::free_bytes(&machine.data_dir).ok())
+            }
             Subject::Diagnosis => {
                 let machine = self.local.machine.as_ref().ok_or(AnswerError::NoSettings)?;
                 let mut diagnosis = machine.diagnose().await;
                 diagnosis.findings.extend(self.handle.read(|state| machine.check_declared(state)));
                 diagnosis.findings.push(self.handle.read(MemoryDemand::of).check());
                 diagnosis.findings.extend(self.local.forwarder.findings());
+                diagnosis.findings.extend(self.handle.read(|state| self.local.pushers.findings(state)));
                 serde_json::to_vec(&diagnosis)
             }
             Subject::Ec2Check(profile) => {

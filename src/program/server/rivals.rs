@@ -80,11 +80,13 @@ fn is_answering_member(members: &[Member], addr: &str) -> bool {
     members.iter().any(|member| member.answers && member.addr.eq_ignore_ascii_case(addr))
 }
 
-/// Whether the control plane has nothing but its users and tokens. A state without peers has not received its data yet.
+/// Whether the control plane has nothing but its users, its tokens and its first backup plan. A state without peers has not received its data yet.
 fn is_unused(state: &State) -> bool {
-    let mut kinds = Kind::ALL.into_iter().filter(|kind| !matches!(kind, Kind::Token | Kind::User));
+    let mut kinds =
+        Kind::ALL.into_iter().filter(|kind| !matches!(kind, Kind::Token | Kind::User | Kind::BackupPlan));
     state.peers().next().is_some()
         && kinds.all(|kind| state.objects_of(kind).next().is_none())
+        && state.backup_plans().all(|(_, plan)| super::first_backups::is_default_plan(plan))
         && state.kept_names().next().is_none()
         && state.series().count() == 0
 }

@@ -168,3 +168,16 @@ mod tests {
         assert_eq!(name(), before);
     }
 }
+
+/// The place for the samples that wait for remote stores. They leave twice the space free that the peer needs.
+pub(super) fn for_spools(data_dir: &std::path::Path) -> rscaler_forward::SpoolPlace {
+    let dir = data_dir.to_path_buf();
+    let has_room = move || {
+        let needed = rscaler_replication::engine::store::enough_bytes(&dir).unwrap_or_default();
+        crate::diagnosis::free_bytes(&dir).is_ok_and(|free| free / 2 > needed)
+    };
+    rscaler_forward::SpoolPlace {
+        directory: data_dir.join("forward"),
+        has_room: std::sync::Arc::new(has_room),
+    }
+}

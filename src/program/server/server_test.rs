@@ -35,6 +35,7 @@ impl Api for NoApi {
         self: Box<Self>,
         _: Arc<dyn NodeAccess>,
         _: rscaler_forward::Forwarder,
+        _: rscaler_server::Pushers,
         stop: CancellationToken,
     ) {
         stop.cancelled().await;

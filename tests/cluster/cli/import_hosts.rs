@@ -192,10 +192,10 @@ fn options_name_the_cluster_and_the_login() {
         json!({"kind": "node", "name": "web01", "cluster": "imported", "hostname": "web01"})
     );
     assert_eq!(plain.source("web02", "key"), "< ~/.ssh/id_ed25519");
-    assert_eq!(plain.profile_of("web02")["host_key"], "accept-new");
+    assert_eq!(plain.profile_of("web02")["host_key"], "strict");
     plain.assert_printed(&[
         "web01: no user is named, so there is no SSH profile",
-        "web02: the host key of the first connection",
+        "web02: after `apply`, check and record the host keys",
     ]);
 
     let given = home.import("hosts list --cluster web --user ops --key ops.pem --host-key strict");

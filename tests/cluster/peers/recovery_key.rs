@@ -1,5 +1,6 @@
 //! One line of text opens every later backup.
 
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Output;
 
@@ -9,7 +10,7 @@ use super::backup_plans::{backup_after, findings};
 use rscaler_test_support::plane::{Plane, STARTING};
 use rscaler_test_support::wait::{eventually, until};
 
-const UNCONFIRMED: &str = "nobody has confirmed one";
+const UNCONFIRMED: &str = "nobody has saved the recovery key";
 
 /// Runs the command line with `input` on its standard input.
 fn typed(plane: &Plane, arguments: &[&str], input: &str) -> Output {
@@ -47,12 +48,14 @@ fn has_text(path: &Path, text: &str) -> bool {
 #[ignore = "slow"]
 async fn the_key_opens_backups_after_the_keyring_was_replaced_and_after_a_restore() {
     let mut plane = Plane::start(1).await;
-    plane.apply("{kind: secret, name: key, value: hush}\n---\n{kind: backup-plan, name: daily, every: 366d}");
-    let before = backup_after(&plane, &Value::Null).await;
+    plane.apply(
+        "{kind: secret, name: key, value: hush}\n---\n{kind: file, name: notes, content: only-for-us}",
+    );
+    backup_after(&plane, &Value::Null).await;
     assert!(plane.cli_ok(&["status"]).contains(UNCONFIRMED));
+    assert_eq!(plane.get("backups").await.unwrap()["last"], Value::Null);
 
     let key = plane.cli_ok(&["recovery-key", "create"]);
-    backup_after(&plane, &before).await;
     let found = findings(&plane);
     assert!(found.contains(UNCONFIRMED) && !found.contains("ok: "), "{found}");
     assert_exit(
@@ -62,6 +65,7 @@ async fn the_key_opens_backups_after_the_keyring_was_replaced_and_after_a_restor
     );
     plane.cli_ok(&["peers", "rotate-keys"]);
     let file = backup(&plane, "backup");
+    assert!(!has_text(file.as_ref(), "only-for-us") && !plane.path("backup.recovery-key").exists());
     assert!(findings(&plane).starts_with("ok: last good backup") && !findings(&plane).contains("key"));
     plane.peers[0].kill();
     assert!(!has_text(&plane.peers[0].data, key.trim()));
@@ -87,6 +91,7 @@ async fn the_key_opens_backups_after_the_keyring_was_replaced_and_after_a_restor
     plane.peers[0].restart();
     plane.ready(0).await;
     plane.get("secrets/key").await.unwrap();
+    assert_eq!(plane.cli_ok(&["resume"]).trim(), "backup plans write backups: daily");
     let newest = backup_after(&plane, &Value::Null).await;
     eventually("the key to count as confirmed", STARTING, || findings(&plane).starts_with("ok: ")).await;
     let verify = ["backup", "--verify", newest["location"].as_str().unwrap(), "--recovery-key", "-"];
@@ -97,12 +102,12 @@ async fn the_key_opens_backups_after_the_keyring_was_replaced_and_after_a_restor
 #[ignore = "slow"]
 async fn a_key_that_does_not_open_a_backup_is_refused_with_the_reason() {
     let plane = Plane::start(1).await;
-    let without_key = backup(&plane, "without-key");
-    let old = plane.cli_ok(&["recovery-key", "create"]);
+    let for_old = backup(&plane, "for-old");
+    let handed_over = plane.path("for-old.recovery-key");
+    assert_eq!(handed_over.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    let old = std::fs::read_to_string(handed_over).unwrap();
     let confirm = |key: &str| typed(&plane, &["recovery-key", "confirm"], key);
     assert_exit(&confirm(&format!("Recovery key  {old}for production")), 0, "opens new backups");
-    assert!(findings(&plane).contains("does not open the newest backup"));
-    let for_old = backup(&plane, "for-old");
     assert_exit(&plane.cli(&["recovery-key", "create"]), 1, "--replace");
     let new = plane.cli_ok(&["recovery-key", "create", "--replace"]);
     until("the new key to be unconfirmed", STARTING, || async {
@@ -121,7 +126,8 @@ async fn a_key_that_does_not_open_a_backup_is_refused_with_the_reason() {
         |file: &str, key: &str| typed(&plane, &["backup", "--verify", file, "--recovery-key", "-"], key);
     assert_exit(&verify(&for_old, &old), 0, "the recovery key opens it");
     assert_exit(&verify(&for_old, &new), 1, "encrypted for another key");
-    assert_exit(&verify(&without_key, &old), 1, "made without a recovery key");
+    let without_key = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/releases/03bca96/data.backup");
+    assert_exit(&verify(without_key, &old), 1, "made without a recovery key");
     assert_exit(&verify("-", &old), 2, "the backup or the key");
     assert_exit(
         &plane.cli(&["backup", "--verify", &for_old, "--recovery-key", old.trim()]),

@@ -26,12 +26,10 @@ use super::host::{GROUP_LABEL, Host, link_jumps};
 use super::notes::{Notes, SubjectKind};
 use super::pasted::{Wanted, check_hostname};
 
-/// Limit (Inventories): The number of an Ansible inventory's variable names that can become labels, unless you choose them, as with
-/// `keep_labels`. Further variables are left out.
+/// At most this many variables become labels of a cluster that was stored without `keep_labels` by an earlier release.
 const LABEL_VARIABLES_MAX: usize = 256;
 
-/// Reads the hosts of inventories. `labels` names the variables that become labels. By default, these are the variables that the
-/// inventories set.
+/// Reads the hosts of inventories. `labels` names the variables that become labels.
 pub fn read(
     paths: &[PathBuf],
     playbook_dir: Option<&Path>,
@@ -49,10 +47,8 @@ pub fn read(
     let files = paths.iter().filter(|path| path.as_os_str() != "-");
     let beside = files.filter_map(|path| if path.is_dir() { Some(path.as_path()) } else { path.parent() });
     let directories: Vec<&Path> = beside.chain(playbook_dir).collect();
-    let labels = match labels {
-        Some(names) => names.iter().map(|name| name.trim()).filter(|name| !name.is_empty()).collect(),
-        None => usual_labels(&inventory),
-    };
+    let labels =
+        labels.unwrap_or_default().iter().map(|name| name.trim()).filter(|name| !name.is_empty()).collect();
     let mut importer = Importer {
         sources,
         group_vars: existing_subdirectories(&directories, "group_vars"),

@@ -21,6 +21,9 @@ pub fn observe(state: &State) -> Backups {
     }
     Backups {
         is_paused: state.is_plane_paused(),
+        is_isolated: state.is_plane_isolated(),
+        downloaded: state.last_downloaded_backup(),
+        holds_key: state.held_recovery_key().is_some(),
         last: state.last_backup(),
         plans,
         recovery_key: state

@@ -59,6 +59,7 @@ fn shorten(report: &mut PeerReport) {
             losses.truncate(FAULTS_MAX);
             losses.iter_mut().map(|loss| &mut loss.why).collect()
         }
+        PeerReport::SamplesFill(_) => Vec::new(),
     };
     for text in texts {
         text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));

@@ -195,8 +195,10 @@ causes! {
     /// A scaling policy has `min: 0`, but its rules measure only the cluster's own hosts. Once the cluster is empty, it can't grow again.
     CannotGrowFromZero => Scaling, Warning, "";
 
-    /// The control plane was restored paused, and has not been resumed.
+    /// The control plane was restored, and has not been resumed.
     Paused => Backups, Warning, "paused";
+    /// The control plane was recovered from one peer, and has not been resumed.
+    PausedAfterRecovery => Backups, Warning, "paused", NeedsCare;
     /// There is no backup, and no backup plan.
     NoBackup => Backups, Warning, "";
     /// The last backup of a plan has failed.
@@ -211,6 +213,8 @@ causes! {
     BackupPredatesKey => Backups, Warning, "keyring", NeedsCare;
     /// Your saved keyring can't decrypt new backups, because the keys were replaced, and no recovery key is confirmed.
     KeyringOutdated { has_recovery_key: bool } => Backups, Failed, "keyring", NeedsCare;
+    /// Only the peers have the recovery key, so their backups would be lost with them.
+    KeyNotSaved => Backups, Warning, "keyring", NeedsCare;
     /// Nobody has confirmed a recovery key, or a copy of the keyring, that can decrypt the backups.
     NoConfirmedKey { has_recovery_key: bool } => Backups, Warning, "keyring", NeedsCare;
 
@@ -227,6 +231,8 @@ causes! {
     ClockWrong { ahead_ms: i64 } => Clocks, Failed, "clock", NeedsCare;
     /// At the rate of the last days, a peer's disk will be full within a week.
     DiskFills { left: Duration } => Disks, Warning, "disks", DiskFills;
+    /// The samples take over 80 % of their default share of the disks, so the oldest will be deleted before their time.
+    SamplesFill => Disks, Warning, "samples", DiskFills;
     /// The configuration uses more than 90 % of its size limit.
     ConfigurationFull { bytes: u64, bytes_max: u64 } => Disks, Warning, "configuration", NeedsCare;
     /// Samples will soon be deleted, because a retention time or `keep_bytes` was lowered.

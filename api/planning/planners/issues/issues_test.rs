@@ -51,6 +51,8 @@ fn a_nightly_backup_alerts_if_it_fails_is_late_or_warns() {
         let mut observed = Backups { plans: vec![plan], ..Backups::default() };
         assert_eq!(outline(&backups::find(&observed, hour(hours))), expected);
         observed.is_paused = true;
+        assert_eq!(outline(&backups::find(&observed, hour(hours))), "PausedAfterRecovery fires NeedsCare");
+        observed.is_isolated = true;
         assert_eq!(outline(&backups::find(&observed, hour(hours))), "Paused");
     }
 }

@@ -285,7 +285,14 @@ pub fn detail(issue: &Issue, audience: Audience) -> String {
             .into(),
 
         Cause::Paused => {
-            "this control plane was restored paused: it reads, runs, sends and backs up nothing".into()
+            "this control plane is paused after a restore: it reads, runs, sends and backs up nothing by itself".into()
+        }
+        Cause::PausedAfterRecovery => {
+            "this control plane is paused after a recovery: it watches, but repairs, schedules and scales nothing".into()
+        }
+        Cause::KeyNotSaved => "nobody has saved the recovery key, so the plans' backups can't be restored if the peers are lost".into(),
+        Cause::SamplesFill => {
+            "the samples have nearly filled their share of the disks: beyond it, the oldest are deleted before their time".into()
         }
         Cause::NoBackup => "no backup is known, and none is planned".into(),
         Cause::BackupFails { plan, why } => format!("plan `{plan}` has failed {why}"),
@@ -471,6 +478,13 @@ pub fn advice(issue: &Issue) -> String {
         }
 
         Cause::Paused => "if it is to replace the original, stop that, and run `rscaler resume`".into(),
+        Cause::PausedAfterRecovery => "repeat the changes that were lost, and run `rscaler resume`".into(),
+        Cause::KeyNotSaved => {
+            "get it with `rscaler recovery-key create`, save it, and run `rscaler recovery-key confirm`".into()
+        }
+        Cause::SamplesFill => {
+            "enlarge the disks, shorten the retention, or choose a limit: `rscaler settings set keep_bytes=SIZE`".into()
+        }
         Cause::NoBackup | Cause::ManualBackupOld { .. } => {
             "add a plan: `echo '{kind: backup-plan, name: daily, every: 1d}' | rscaler apply -f -`".into()
         }

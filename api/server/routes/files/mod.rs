@@ -36,7 +36,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .pages()
         .answers::<List<FileVersion>>(200, "Oldest first; at most 10."),
-        Endpoint::get("/api/v1/files/{name}/content", viewer, "Returns the content of a file", content)
+        Endpoint::get("/api/v1/files/{name}/content", Access::OPERATOR.on(On::Content(Kind::File)), "Returns the content of a file", content)
             .query("version", "The number of a stored version. Default: the newest one.")
             .answers_as(200, "The content.", "application/octet-stream"),
         Endpoint::get("/api/v1/files/{name}/tasks", viewer, "Lists the tasks of a Fabric script", tasks)

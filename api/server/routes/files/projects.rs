@@ -47,7 +47,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get("/api/v1/projects/{name}/files", viewer, "Lists the files of a project", files)
             .query("version", VERSION)
             .answers::<ProjectFiles>(200, "Sorted by path."),
-        Endpoint::get("/api/v1/projects/{name}/content", viewer, "Returns the files of a project, or one of them", content)
+        Endpoint::get("/api/v1/projects/{name}/content", Access::OPERATOR.on(On::Content(Kind::Project)), "Returns the files of a project, or one of them", content)
             .query("version", VERSION)
             .query("path", "One file of up to 8 MiB. Default: all of them, as a `tar.gz` archive.")
             .answers_as(200, "The content.", "application/octet-stream"),

@@ -40,9 +40,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::post("/api/v1/login/token", Access::VIEWER.somewhere(), "Returns another token for the present login", further_token)
             .describe("With it, people who log in at an identity provider use the command line. It ends with the login that asked for it.")
             .answers::<LoginAnswer>(200, "The token. It is returned only once."),
-        Endpoint::post("/api/v1/logout", Access::VIEWER.somewhere(), "Logs out: deletes the token of this login", logout)
+        Endpoint::post("/api/v1/logout", Access::ANYBODY, "Logs out: deletes the token of this login", logout)
             .answers_nothing(204, "The token no longer works."),
-        Endpoint::get("/api/v1/whoami", Access::VIEWER.somewhere(), "Returns the identity and the roles of the caller", whoami)
+        Endpoint::get("/api/v1/whoami", Access::ANYBODY, "Returns the identity and the roles of the caller", whoami)
             .answers::<Identity>(200, "The caller."),
     ]
 }
@@ -148,6 +148,7 @@ pub(crate) async fn issue(
         hash,
         expires: Some(expires),
         federated: basis.federated,
+        creator: None,
     });
     let mut changes = ctx.handle().read(|state| to_clear(state, &basis.labels));
     changes.push(Change::Put {

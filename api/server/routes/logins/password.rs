@@ -15,7 +15,7 @@ use rscaler_types::Problem;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::post("/api/v1/password", Access::VIEWER.somewhere(), "Changes the password of the user who is logged in", change)
+        Endpoint::post("/api/v1/password", Access::ANYBODY, "Changes the password of the user who is logged in", change)
             .describe(
                 "The token of this request keeps working, and all other logins of the user end. Each request counts as an attempt \
                  to log in. `Idempotency-Key` is ignored here.",

@@ -11,15 +11,17 @@ use super::public_key::PublicKey;
 pub(super) fn of(state: &State) -> BackupStatus {
     let observed = rscaler_observe::issues::backups::observe(state);
     BackupStatus {
-        last: observed.last.map(Into::into),
+        last: observed.last_good().map(Into::into),
         paused: observed.is_paused,
         plans: observed.plans.iter().map(|plan| of_plan(state, plan)).collect(),
         problems: backups::find(&observed, state.clock().wall).iter().map(finding).collect(),
+        has_saved_key: observed.has_saved_key(),
         needs_key: backups::missing_key(&observed).is_some(),
         recovery_key: state.recovery_key().map(|key| RecoveryKeyState {
             public_key: PublicKey(key.public).to_string(),
             created: key.created.into(),
             confirmed: key.is_confirmed,
+            held: observed.holds_key,
         }),
     }
 }

@@ -1,4 +1,4 @@
-//! Backups: downloading one, what the plans have done, the keys that open them, and the end of a restored copy's pause.
+//! Backups: downloading one, what the plans have done, the keys that open them, and the end of a pause.
 
 use std::time::Duration;
 
@@ -13,7 +13,9 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::stream::{Form, StreamError, reserve};
 use rscaler_access::{Access, On};
-use rscaler_types::{BackupStatus, NewRecoveryKey, Problem, SavedKeyring, SavedRecoveryKey};
+use rscaler_types::{
+    BackupStatus, HeldRecoveryKey, NewRecoveryKey, Problem, ResumePlan, SavedKeyring, SavedRecoveryKey,
+};
 
 /// How long it may take to create the snapshot for a backup.
 const BACKUP_MAX: Duration = Duration::from_secs(120);
@@ -32,7 +34,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .within(BACKUP_MAX)
         .query("stale", "`true`: back up what this peer has, without a majority. It may lack the newest changes.")
         .describe(
-            "For `rscaler restore`. Secrets in it are encrypted. If the transfer is aborted, the backup is incomplete.",
+            "For `rscaler restore`. The whole file is encrypted, so you also need the recovery key. If the transfer is aborted, the backup is incomplete.",
         )
         .answers_as(200, "The backup.", "application/octet-stream"),
         Endpoint::get("/api/v1/backups", Access::VIEWER.on(On::Shared), "Shows whether there are good backups", show)
@@ -48,11 +50,16 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe("For `rscaler recovery-key create`. Each later backup carries the keyring, encrypted for this key. Each plan makes a backup at once.")
             .body::<NewRecoveryKey>()
             .answers_nothing(204, "Later backups are made for it."),
+        Endpoint::post("/api/v1/backups/recovery-key/fetch", Access::ADMIN, "Returns the recovery key that the peers hold", fetch_recovery_key)
+            .describe("The peers hold a key that they have made, until a person confirms that it is saved. The audit trail records this request.")
+            .answers::<HeldRecoveryKey>(200, "The key."),
         Endpoint::post("/api/v1/backups/recovery-key/confirm", Access::ADMIN, "Confirms that a person has the recovery key", confirm_recovery_key)
             .describe("For `rscaler recovery-key confirm`, which computes the public half from the saved key.")
             .body::<SavedRecoveryKey>()
             .answers_nothing(204, "Backups are made for this key."),
-        Endpoint::post("/api/v1/resume", Access::ADMIN, "Resumes a control plane that was restored as paused", resume)
+        Endpoint::get("/api/v1/resume", Access::ADMIN, "Lists what the end of a pause would start", show_resume_plan)
+            .answers::<ResumePlan>(200, "The list is empty if the control plane is not paused."),
+        Endpoint::post("/api/v1/resume", Access::ADMIN, "Resumes a control plane that was restored or recovered", resume)
             .describe("If it is not paused, this confirms the hosts of the restored clusters that wait for that.")
             .answers_nothing(204, "It is not paused."),
     ]
@@ -100,6 +107,32 @@ async fn set_recovery_key(mut request: Request) -> Answer {
     reply::no_content()
 }
 
+async fn fetch_recovery_key(request: Request) -> Answer {
+    request.query()?.finish()?;
+    let handle = request.ctx.handle();
+    let held = handle.read(|state| state.held_recovery_key().cloned()).ok_or_else(|| {
+        Problem::conflict("the peers hold no recovery key. If yours is lost, make another one with `rscaler recovery-key create --replace`")
+    })?;
+    let opened = handle.keyring().open(rscaler_state::RecoveryKey::PATH, &held);
+    let recovery_key =
+        String::from_utf8_lossy(&opened.map_err(|error| Problem::internal(&error))?).into_owned();
+    record_if_possible(&request, Activity::RecoveryKey).await?;
+    reply::ok(&HeldRecoveryKey { recovery_key })
+}
+
+/// Continues even if the event can't be recorded, because a backup and its key are needed most when the control plane is broken.
+async fn record_if_possible(request: &Request, activity: Activity) -> Result<(), Problem> {
+    if !matches!(tokio::time::timeout(RECORDING_MAX, request.record(activity.clone())).await, Ok(Ok(()))) {
+        tracing::warn!(caller = %request.caller()?.actor, ?activity, "a backup or its key is taken, which could not be recorded as an event");
+    }
+    Ok(())
+}
+
+async fn show_resume_plan(request: Request) -> Answer {
+    request.query()?.finish()?;
+    reply::ok(&ResumePlan { starts: request.ctx.handle().read(super::resume_plan::of) })
+}
+
 async fn confirm_recovery_key(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let saved: SavedRecoveryKey = request.json().await?;
@@ -125,10 +158,7 @@ async fn download(request: Request) -> Answer {
     let is_stale = query.flag("stale")?;
     query.finish()?;
     let stream_permit = reserve(&request)?;
-    // Continue even if the event can't be recorded, because a backup is needed most when the control plane is broken.
-    if !matches!(tokio::time::timeout(RECORDING_MAX, request.record(Activity::Backup)).await, Ok(Ok(()))) {
-        tracing::warn!(caller = %request.caller()?.actor, "a backup is taken, which could not be recorded as an event");
-    }
+    record_if_possible(&request, Activity::Backup).await?;
     let backups = &request.ctx.hooks().backup;
     let copy = if is_stale { backups.begin_stale().await } else { backups.begin().await };
     let copy = copy.map_err(|why| Problem::unavailable(format!("no backup is possible now: {why}")))?;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::stream;
+use rscaler_handle::Handle;
 use rscaler_model::{Actor, EventId, EventSource, FactType, Kind, Name, RunId, Target, facts};
 use rscaler_state::{OldEvents, State};
 use warp::http::{HeaderValue, header};
@@ -248,12 +249,8 @@ pub(crate) async fn newest_matches(
     Ok(found)
 }
 
-fn show(event: &rscaler_model::Event) -> Result<Event, Problem> {
-    let mut shown = Event::from(event);
-    if let Some(revision) = &event.revision {
-        shown.changes = revised_fields(shown.name.as_ref(), revision)?;
-    }
-    Ok(shown)
+fn show(handle: &Handle, caller: &Caller, event: &rscaler_model::Event) -> Result<Event, Problem> {
+    Ok(Event { changes: revised_fields(handle, caller, event)?, ..Event::from(event) })
 }
 
 async fn list(request: Request) -> Answer {
@@ -277,7 +274,7 @@ async fn list(request: Request) -> Answer {
         let event = request.ctx.handle().read(|state| {
             redact_event(caller, state, &filter.old_events.complete(state, event)).into_owned()
         });
-        let shown = show(&event)?;
+        let shown = show(request.ctx.handle(), caller, &event)?;
         bytes += shown
             .changes
             .iter()
@@ -315,7 +312,7 @@ async fn export(request: Request) -> Answer {
             })
         });
         from = last?;
-        Some(lines(&found))
+        Some(lines(&handle, &caller, &found))
     });
     let mut response = stream_permit.answer(Form::Lines, Box::pin(stream::iter(pieces)));
     let attachment = HeaderValue::from_static("attachment; filename=\"rscaler-audit.jsonl\"");
@@ -325,10 +322,14 @@ async fn export(request: Request) -> Answer {
 
 /// Formats events as JSON lines. Missing fields of old events are not filled in, because `rscaler events verify` expects the same lines
 /// from each export.
-fn lines(events: &[Arc<rscaler_model::Event>]) -> Result<Bytes, StreamError> {
+fn lines(
+    handle: &Handle,
+    caller: &Caller,
+    events: &[Arc<rscaler_model::Event>],
+) -> Result<Bytes, StreamError> {
     let mut text = Vec::new();
     for event in events {
-        serde_json::to_writer(&mut text, &show(event)?)?;
+        serde_json::to_writer(&mut text, &show(handle, caller, event)?)?;
         text.push(b'\n');
     }
     Ok(text.into())

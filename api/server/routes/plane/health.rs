@@ -37,7 +37,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get("/readyz", Access::Public, "Checks whether the peer can serve requests", ready)
             .describe("It can if it knows the leader, has caught up, and votes unless it is meant to be a learner. Otherwise 503; `errors` lists the parts that are not ready.")
             .answers::<Ready>(200, "It can serve requests."),
-        Endpoint::get("/metrics", Access::VIEWER, "Returns metrics for Prometheus", metrics)
+        Endpoint::get("/metrics", Access::QUERIER, "Returns metrics for Prometheus", metrics)
             .answers_as(200, "The metrics.", "application/openmetrics-text"),
     ]
 }

@@ -8,6 +8,7 @@ pub(crate) mod issues;
 pub(super) mod marks;
 pub(super) mod peers;
 pub(crate) mod public_key;
+mod resume_plan;
 pub(super) mod settings;
 pub(super) mod usage;
 pub(super) mod watch;

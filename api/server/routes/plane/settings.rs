@@ -126,8 +126,13 @@ async fn change(mut request: Request) -> Answer {
             Guard::Version(version) => (version, true),
             _ => (found.version, false),
         };
-        let command =
-            Command::PutSettings { settings: Box::new(wanted.clone().into()), version: Some(version) };
+        let mut settings = Box::new(rscaler_model::Settings::from(wanted.clone()));
+        settings.is_keep_bytes_chosen = request.ctx.handle().read(|state| {
+            let chooses = patch.get("keep_bytes").is_some()
+                && state.check_level(rscaler_model::level::HELD_KEYS).is_ok();
+            chooses || state.settings().is_keep_bytes_chosen
+        });
+        let command = Command::PutSettings { settings, version: Some(version) };
         match request.submit(tried, command).await {
             Ok(Reply::Settings { version }) => {
                 let applied =

@@ -23,7 +23,7 @@ use super::reply;
 use crate::blocking;
 use crate::request::Request;
 use rscaler_access::caller::Caller;
-use rscaler_access::{Access, VIEW};
+use rscaler_access::{Access, QUERY};
 use rscaler_types::{Problem, ResourceRef, Time};
 
 /// Limit (Queries): The time that one query may take, including the time that it waits for other queries.
@@ -102,7 +102,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let mut endpoints = Vec::new();
     for (path, summary, parameters, handler) in all {
         let path = format!("/prometheus/api/v1/{path}");
-        let access = Access::VIEWER.somewhere();
+        let access = Access::QUERIER.somewhere();
         let post = Endpoint::post(&path, access, summary, handler).describe(
             "Like GET, but the parameters may be in the body, as `application/x-www-form-urlencoded`.",
         );
@@ -241,7 +241,7 @@ async fn metadata(mut request: Request) -> Answer {
     let form = Form::of(&mut request).await?;
     let handle = request.ctx.handle().clone();
     let caller = request.caller()?.clone();
-    let sees_all = caller.has(VIEW);
+    let sees_all = caller.has(QUERY);
     with_querier(&request, form, move |querier, form| {
         let mut names = BTreeSet::new();
         if !sees_all {
@@ -268,11 +268,14 @@ async fn metadata(mut request: Request) -> Answer {
 
 /// The metadata of the counters that cover a cluster which the caller may see.
 fn visible_metadata(state: &State, caller: &Caller) -> Vec<Arc<MetricMetadata>> {
-    let sees_all = caller.has(VIEW);
+    let sees_all = caller.has(QUERY);
     let clusters: Vec<_> = state
         .objects_of(Kind::Cluster)
         .map(|(name, _)| name)
-        .filter(|cluster| caller.sees(state, &ResourceRef::Object(Kind::Cluster, (*cluster).clone())))
+        .filter(|cluster| {
+            let about = ResourceRef::Object(Kind::Cluster, (*cluster).clone());
+            caller.has_for(state, QUERY, &about) || caller.sees(state, &about)
+        })
         .collect();
     let mut is_visible_by_counter = BTreeMap::new();
     let mut visible = Vec::new();
@@ -347,19 +350,21 @@ async fn with_querier(
 pub(crate) fn querier_for(request: &Request, deadline: Instant) -> Result<(Querier, CancelOnDrop), Problem> {
     let caller = request.caller()?.clone();
     let cancel = CancelOnDrop(Arc::default());
-    let sees_all = caller.has(VIEW);
+    let sees_all = caller.has(QUERY);
     let querier =
         Querier::new(request.ctx.handle().clone(), deadline, Arc::clone(&cancel.0), move |state, owner| {
             sees_all
                 || match owner {
-                    Owner::Node(node, _) => caller.sees_node(state, node),
-                    Owner::Former(former) => caller.has_for_former(state, VIEW, former),
+                    Owner::Node(node, _) => {
+                        caller.has_for(state, QUERY, &ResourceRef::Object(Kind::Node, node.clone()))
+                    }
+                    Owner::Former(former) => caller.has_for_former(state, QUERY, former),
                     Owner::Cluster(name) => {
-                        caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, name.clone()))
+                        caller.has_for(state, QUERY, &ResourceRef::Object(Kind::Cluster, name.clone()))
                     }
                     Owner::Rule(clusters) => clusters.iter().all(|cluster| {
                         cluster.name().is_some_and(|name| {
-                            caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, name.clone()))
+                            caller.has_for(state, QUERY, &ResourceRef::Object(Kind::Cluster, name.clone()))
                         })
                     }),
                     Owner::Nobody => false,

@@ -45,7 +45,7 @@ pub(super) async fn rules(mut request: Request) -> Answer {
             state.objects_of(*kind).map(|(name, object)| (*kind, name.clone(), Arc::clone(object)))
         });
         all.filter(|(kind, name, _)| {
-            caller.has_for(state, rscaler_access::VIEW, &ResourceRef::Object(*kind, name.clone()))
+            caller.has_for(state, rscaler_access::QUERY, &ResourceRef::Object(*kind, name.clone()))
         })
         .collect()
     });

@@ -9,7 +9,7 @@ use rscaler_model::{Kind, LabelSelector, MaintenanceWindow, Name, Object, Spec};
 use serde_json::Value;
 use utoipa::openapi::Required;
 
-use super::difference::difference;
+use super::difference::difference_for;
 use super::documents::{self, Documents, Wanted};
 use super::removed_hosts::RemovedHosts;
 use super::reply;
@@ -187,14 +187,15 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
     let mut errors = Vec::new();
     for (position, document) in wanted.iter().enumerate() {
         let Wanted { kind, name, body } = document;
-        let draft = match convert::read(*kind, body.clone()) {
-            Ok(draft) => draft,
-            Err(found) => {
-                errors.extend(at_document(position, found));
-                continue;
-            }
-        };
         let existing = present(request, *kind, name)?;
+        let draft =
+            match convert::read_over(*kind, body.clone(), existing.as_deref().map(|object| (name, object))) {
+                Ok(draft) => draft,
+                Err(found) => {
+                    errors.extend(at_document(position, found));
+                    continue;
+                }
+            };
         let labels = match labels(draft.labels, existing.as_deref()) {
             Ok(labels) => labels,
             Err(error) => {
@@ -234,6 +235,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
             description: draft.description,
             expect,
         };
+        super::token::note_creator(request, &mut change)?;
         let mut warnings = prepared.warnings;
         match request.ctx.handle().read(|state| admission::admit(state, &mut change)) {
             Ok(warning) => warnings.extend(warning),
@@ -326,7 +328,7 @@ fn refuse_outdated(request: &Request, plan: &Plan) -> Result<(), Problem> {
             "{} `{name}` was changed after version {read_at}, which the document carries",
             kind.noun()
         ));
-        for difference in difference(name, before.as_ref(), after.as_ref())? {
+        for difference in difference_for(request, name, before.as_ref(), after.as_ref())? {
             let now = short_value(difference.before.as_ref());
             let wanted = short_value(difference.after.as_ref());
             let detail = format!("{now} now, {wanted} in the document");
@@ -357,7 +359,7 @@ fn preview(request: &Request, plan: &Plan) -> Result<Vec<Applied>, Problem> {
     for (changed, (before, after)) in preview.changed.iter().zip(&preview.objects) {
         let mut applied = shown(changed);
         if changed.effect == Effect::Updated {
-            applied.diff = difference(&changed.name, before.as_ref(), after.as_ref())?;
+            applied.diff = difference_for(request, &changed.name, before.as_ref(), after.as_ref())?;
         }
         changes.push(applied);
     }

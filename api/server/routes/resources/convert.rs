@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use rscaler_access::Sight;
 use rscaler_command::{Change, Expect};
 use rscaler_model::{Action, Counter, CounterSource, Kind, Name, Object, Parse, Spec};
 use serde_json::Value;
@@ -14,7 +15,7 @@ use super::{mbean_names, overlap, secret, token, user};
 use crate::context::Context;
 use crate::request::{Request, Seed};
 use rscaler_types::Problem;
-use rscaler_types::{Draft, FieldError, Fields};
+use rscaler_types::{Draft, FieldError, Fields, masks};
 
 /// How much of an object is returned.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,9 +42,62 @@ pub(super) fn read(kind: Kind, body: Value) -> Result<Draft<Fields>, Vec<FieldEr
     (DocumentType::of(kind).read)(body)
 }
 
-/// Converts an object to a document.
+/// Reads a document that a client has sent to replace `existing`. It must have no masked values, except that the admins of a cluster
+/// may send its `follow` back as they were shown it.
+pub(super) fn read_over(
+    kind: Kind,
+    mut body: Value,
+    existing: Option<(&Name, &Object)>,
+) -> Result<Draft<Fields>, Vec<FieldError>> {
+    if let (Kind::Cluster, Some((name, object)), Some(follow)) = (kind, existing, body.get_mut("follow"))
+        && let Ok(mut stored) = render(name, object, Detail::Whole)
+        && concealed(Kind::Cluster, stored.clone(), Sight::ExceptInventory)["follow"] == *follow
+    {
+        *follow = stored["follow"].take();
+    }
+    refuse_masked(&mut body)?;
+    read(kind, body)
+}
+
+/// Refuses a document or a request that has masks in place of its values.
+pub(crate) fn refuse_masked(body: &mut Value) -> Result<(), Vec<FieldError>> {
+    let detail = "`***` stands for a value that was hidden from whoever read this: write the real value, or `{secret: NAME}`";
+    let errors = Vec::from_iter(masks::masked_fields(body).into_iter().map(|at| FieldError::new(at, detail)));
+    if errors.is_empty() { Ok(()) } else { Err(errors) }
+}
+
+/// Converts an object to a document with all its values. For a client, use [`render_for`].
 pub(super) fn render(name: &Name, object: &Object, detail: Detail) -> Result<Value, Problem> {
     (DocumentType::of(object.spec.kind()).render)(name, object, detail)
+}
+
+/// Converts an object to a document for the sender of a request.
+pub(super) fn render_for(
+    request: &Request,
+    name: &Name,
+    object: &Object,
+    detail: Detail,
+) -> Result<Value, Problem> {
+    let caller = request.caller()?;
+    let kind = object.spec.kind();
+    let document = render(name, object, detail)?;
+    if kind == Kind::File && detail == Detail::Summary {
+        return Ok(document);
+    }
+    Ok(concealed(kind, document, request.ctx.handle().read(|state| caller.sight_of(state, name, object))))
+}
+
+/// Returns the document without the values that are out of sight.
+pub(super) fn concealed(kind: Kind, mut document: Value, sight: Sight) -> Value {
+    match (sight, &mut document) {
+        (Sight::Masked, Value::Object(fields)) if kind == Kind::File => {
+            fields.retain(|field, _| !field.starts_with("content"));
+        }
+        (Sight::Masked, document) => masks::mask(document),
+        (Sight::ExceptInventory, document) => document.get_mut("follow").into_iter().for_each(masks::mask),
+        (Sight::Whole, _) => {}
+    }
+    document
 }
 
 /// Converts the fields to their replicated form, to replace `existing`. If there is a `seed`, the text of a new token
@@ -84,7 +138,7 @@ pub(super) async fn prepare(
 /// Reads and checks a document as if it were saved, for a test. It may keep the credentials of the stored object of its name.
 pub(crate) async fn unsaved(request: &mut Request, kind: Kind) -> Result<(Name, Spec), Problem> {
     let body = request.document(request.ctx.limits().body_bytes_max, None).await?;
-    let draft = read(kind, body.to_document_of(kind)).map_err(Problem::invalid)?;
+    let draft = read_over(kind, body.to_document_of(kind), None).map_err(Problem::invalid)?;
     let name = draft.name.ok_or_else(|| Problem::field("/name", "this field is needed"))?;
     let existing = super::write::present(request, kind, &name)?;
     let spec = prepare(&request.ctx, kind, &name, draft.spec, existing.as_deref(), None, &[]).await?.spec;

@@ -3,29 +3,53 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rscaler_model::{Meta, Name, Object, Revision, Settings, Spec, StartedStep};
+use rscaler_access::caller::Caller;
+use rscaler_access::{ADMINISTER, Sight};
+use rscaler_handle::Handle;
+use rscaler_model::{Event, Meta, Name, Object, Revision, Settings, Spec, StartedStep};
+use rscaler_state::State;
 use serde_json::{Map, Value, json};
 
 use super::convert::{self, Detail};
 use super::credentials::hidden_changes;
+use crate::request::Request;
 use rscaler_types::Problem;
+use rscaler_types::masks::{self, MASK};
 use rscaler_types::{Difference, show_arguments};
 
-/// The fields that a person has changed. `name` is that of the object.
-pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result<Vec<Difference>, Problem> {
-    match (revision, name) {
-        (Revision::Object(before, after), Some(name)) => difference(name, before.as_ref(), after.as_ref()),
-        (Revision::Object(..), None) => Ok(Vec::new()),
-        (Revision::Settings(both), _) => Ok(of_settings(&both.0.clone(), &both.1.clone())),
-        (Revision::PlaneSettings(both), _) => Ok(of_settings(&both.0, &both.1)),
-        (Revision::Steps(steps), _) => {
+/// The fields that a person has changed in an event, as the caller may see them.
+pub(crate) fn revised_fields(
+    handle: &Handle,
+    caller: &Caller,
+    event: &Event,
+) -> Result<Vec<Difference>, Problem> {
+    match (&event.revision, event.kind.changed_object()) {
+        (Some(Revision::Object(before, after)), Some((_, name))) => {
+            let (before, after) = (before.as_ref(), after.as_ref());
+            difference(name, before, after, handle.read(|state| sight(caller, state, name, [before, after])))
+        }
+        (Some(Revision::Object(..)), None) | (None, _) => Ok(Vec::new()),
+        (Some(Revision::Settings(both) | Revision::PlaneSettings(both)), _) => {
+            Ok(of_settings(&both.0, &both.1))
+        }
+        (Some(Revision::Steps(steps)), _) => {
             let mut out = Vec::new();
             for (position, step) in steps.iter().enumerate() {
-                compare(&format!("/steps/{position}"), &json!({}), &asked_of(step)?, &mut out);
+                let mut asked = asked_of(step)?;
+                if step.inline.is_some() && !caller.has(ADMINISTER) {
+                    masks::mask(&mut asked);
+                }
+                compare(&format!("/steps/{position}"), &json!({}), &asked, &mut out);
             }
             Ok(out)
         }
     }
+}
+
+/// How much the caller sees of both versions of an object.
+fn sight(caller: &Caller, state: &State, name: &Name, versions: [Option<&Arc<Object>>; 2]) -> Sight {
+    let sights = versions.into_iter().flatten().map(|object| caller.sight_of(state, name, object));
+    sights.min().unwrap_or(Sight::Masked)
 }
 
 pub(super) fn of_settings(before: &Settings, after: &Settings) -> Vec<Difference> {
@@ -57,14 +81,44 @@ fn asked_of(step: &StartedStep) -> Result<Value, Problem> {
     Ok(Value::Object(fields))
 }
 
-/// The fields in which two versions of an object differ; all of them if one is missing. Secret values are shown as `***`.
-pub(super) fn difference(
+/// The [`difference`] for the sender of a request.
+pub(super) fn difference_for(
+    request: &Request,
     name: &Name,
     before: Option<&Arc<Object>>,
     after: Option<&Arc<Object>>,
 ) -> Result<Vec<Difference>, Problem> {
+    let caller = request.caller()?;
+    difference(
+        name,
+        before,
+        after,
+        request.ctx.handle().read(|state| sight(caller, state, name, [before, after])),
+    )
+}
+
+/// The fields in which two versions of an object differ; all of them if one is missing. Secrets, and values that are out of sight, are
+/// shown as `***`.
+fn difference(
+    name: &Name,
+    before: Option<&Arc<Object>>,
+    after: Option<&Arc<Object>>,
+    sight: Sight,
+) -> Result<Vec<Difference>, Problem> {
+    let Some(kind) = before.or(after).map(|object| object.spec.kind()) else { return Ok(Vec::new()) };
+    let (old, new) = (written_fields(name, before)?, written_fields(name, after)?);
     let mut out = Vec::new();
-    compare("", &written_fields(name, before)?, &written_fields(name, after)?, &mut out);
+    compare("", &old, &new, &mut out);
+    // Mask after the comparison, so that a change of a masked value still shows.
+    if sight != Sight::Whole {
+        let (old, new) = (convert::concealed(kind, old, sight), convert::concealed(kind, new, sight));
+        for Difference { pointer, before, after } in &mut out {
+            for (side, document) in [(before, &old), (after, &new)] {
+                side.iter_mut()
+                    .for_each(|value| *value = document.pointer(pointer).map_or(MASK.into(), Value::clone));
+            }
+        }
+    }
     let (Some(before), Some(after)) = (before, after) else { return Ok(out) };
     let hidden = match (&before.spec, &after.spec) {
         (Spec::Secret(before), Spec::Secret(after)) if before != after => vec!["value"],
@@ -72,7 +126,7 @@ pub(super) fn difference(
         (before, after) => hidden_changes(before, after),
     };
     for field in hidden {
-        let stars = Some(Value::from("***"));
+        let stars = Some(Value::from(MASK));
         out.push(Difference { pointer: format!("/{field}"), before: stars.clone(), after: stars });
     }
     Ok(out)

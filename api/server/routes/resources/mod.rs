@@ -15,6 +15,7 @@ pub(crate) mod job_warnings;
 mod kinds;
 mod mbean_names;
 mod metric_warnings;
+pub(crate) mod new_defaults;
 mod overlap;
 mod references;
 mod removed_hosts;
@@ -36,8 +37,8 @@ use warp::http::StatusCode;
 use warp::reply::Reply as _;
 
 pub(crate) use apply::{apply_derived, stored_document};
-use convert::{Detail, render};
-pub(crate) use convert::{check_parse, unsaved};
+use convert::{Detail, render_for};
+pub(crate) use convert::{check_parse, refuse_masked, unsaved};
 pub(crate) use difference::revised_fields;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use fuzz::fuzz_documents;
@@ -68,6 +69,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .into_iter()
         .chain(history::endpoints())
         .chain(references::endpoints())
+        .chain(secret::endpoints())
         .chain(grafana::endpoints())
         .chain(of_kinds)
         .collect()
@@ -171,7 +173,7 @@ async fn list(kind: Kind, filters_of: fn(&mut Query) -> Filters, request: Reques
             more = true;
             break;
         }
-        let item = render(name, object, Detail::Summary)?;
+        let item = render_for(&request, name, object, Detail::Summary)?;
         bytes += weight(&item);
         items.push(item);
     }
@@ -216,5 +218,5 @@ async fn show(kind: Kind, request: Request) -> Answer {
         *response.status_mut() = StatusCode::NOT_MODIFIED;
         return Ok(response);
     }
-    reply::object(StatusCode::OK, &render(&name, &object, Detail::Whole)?, object.meta.version)
+    reply::object(StatusCode::OK, &render_for(&request, &name, &object, Detail::Whole)?, object.meta.version)
 }

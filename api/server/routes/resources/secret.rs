@@ -1,13 +1,40 @@
-//! Encrypts the values of secrets.
+//! Encrypts the values of secrets, and erases their earlier values.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rscaler_model::{Name, Object, Spec};
+use rscaler_access::right_to_change;
+use rscaler_command::Command;
+use rscaler_model::{Kind, Name, Object, Spec};
 
 use super::convert::Prepared;
 use crate::context::Context;
+use crate::request::{Request, missing};
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
 use rscaler_types::Problem;
 use rscaler_types::Secret;
+
+pub(super) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::post("/api/v1/secrets/{name}/erase", right_to_change(Kind::Secret), "Erases the earlier values of a secret", erase)
+            .describe("A deleted or overwritten value is kept for a day, so that `POST /api/v1/undo` can bring it back. The present value stays.")
+            .answers_nothing(204, "No earlier value is left."),
+    ]
+}
+
+async fn erase(request: Request) -> Answer {
+    request.query()?.finish()?;
+    let name = request.name(0, Kind::Secret)?;
+    let caller = request.caller()?;
+    request.ctx.handle().linearize().await?;
+    request.ctx.handle().read(|state| {
+        let mut versions = state.holders_of_sealed_values(Kind::Secret, &name).peekable();
+        versions.peek().ok_or_else(|| missing(Kind::Secret, &name))?;
+        versions.try_for_each(|(_, version)| caller.may_own(state, &name, version))
+    })?;
+    request.submit(0, Command::EraseSecret(name)).await?;
+    reply::no_content()
+}
 
 pub(super) fn prepare(
     ctx: &Context,
@@ -47,7 +74,7 @@ pub(super) fn prepare(
     {
         return Ok(Prepared { spec: Spec::Secret(present.clone()), keeps: true, token: None, warnings });
     }
-    // Refuse to replace a secret with an empty value. Most likely a variable was not set, and the old value could not be recovered.
+    // Refuse to replace a secret with an empty value. Most likely a variable was not set.
     if value.is_empty() && present.is_some() {
         return Err(Problem::field(
             "/value",

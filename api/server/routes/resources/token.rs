@@ -1,14 +1,16 @@
-//! Creates the secret texts of tokens.
+//! Prepares tokens: their secret texts, their expiry and their creators.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use rscaler_access::caller;
+use rscaler_command::Change;
 use rscaler_model::secrets::{Purpose, random_token};
-use rscaler_model::{Name, Object, Rights, Spec};
+use rscaler_model::{Actor, Kind, Name, Object, Rights, Spec, level};
+use rscaler_state::State;
 
 use super::convert::Prepared;
 use crate::context::Context;
-use crate::request::Seed;
+use crate::request::{Request, Seed};
 use rscaler_types::Problem;
 use rscaler_types::{Expiry, GivenRights, Token};
 
@@ -56,6 +58,41 @@ pub(super) fn prepare(
     let hash = ctx.handle().keyring().token_hash(&text);
     let spec = Spec::Token(Box::new(rscaler_model::Token::new(rights, hash, expires)));
     Ok(Prepared { spec, keeps: false, token: Some(text), warnings: Vec::new() })
+}
+
+/// Records the sender of the request in a token that this change creates.
+pub(super) fn note_creator(request: &Request, change: &mut Change) -> Result<(), Problem> {
+    let Change::Put { name, spec: Spec::Token(token), .. } = change else { return Ok(()) };
+    let actor = &request.caller()?.actor;
+    request.ctx.handle().read(|state| {
+        if state.object(Kind::Token, name).is_none() && state.check_level(level::NARROW_ROLES).is_ok() {
+            token.creator = creator_behind(state, actor);
+        }
+    });
+    Ok(())
+}
+
+/// The person behind an actor: herself, or the creator of the token.
+pub(super) fn creator_behind(state: &State, actor: &Actor) -> Option<String> {
+    match actor {
+        Actor::User(_) | Actor::Federated(..) => Some(actor.to_string()),
+        Actor::Token(name) => state.spec(Kind::Token, name)?.get::<rscaler_model::Token>()?.creator.clone(),
+        _ => None,
+    }
+}
+
+/// Warns of the tokens that outlive a deleted user.
+pub(super) fn left_by(state: &State, user: &Name) -> Option<String> {
+    let creator = Some(Actor::User(user.clone()).to_string());
+    let is_hers = |name: &&Name| state.valid_token(name).is_some_and(|token| token.creator == creator);
+    let tokens =
+        Vec::from_iter(state.objects_of(Kind::Token).map(|(name, _)| name).filter(is_hers).map(Name::as_str));
+    (!tokens.is_empty()).then(|| {
+        format!(
+            "the tokens that this user created still work: end them with `rscaler tokens delete {}`",
+            tokens.join(" ")
+        )
+    })
 }
 
 /// A random secret, or with a `seed` one that every peer derives in the same way. A repeated request gets a different

@@ -9,7 +9,7 @@ use warp::http::StatusCode;
 use warp::reply::Response;
 
 use super::convert::{self, Prepared};
-use super::{Detail, consequences, followed_hosts, reply, scripts, ssh_keys};
+use super::{Detail, consequences, followed_hosts, reply, scripts, ssh_keys, token};
 use crate::request::{Guard, Request, labels, missing};
 use crate::routes::endpoint::Answer;
 use crate::routes::packs::admission;
@@ -27,7 +27,7 @@ fn bytes_max(kind: Kind, request: &Request) -> usize {
 pub(super) async fn create(kind: Kind, mut request: Request) -> Answer {
     request.query()?.finish()?;
     let body = request.document(bytes_max(kind, &request), None).await?;
-    let draft = convert::read(kind, body.to_document_of(kind)).map_err(Problem::invalid)?;
+    let draft = convert::read_over(kind, body.to_document_of(kind), None).map_err(Problem::invalid)?;
     let name = draft.name.clone().ok_or_else(|| Problem::field("/name", "this field is needed"))?;
     let seed = request.seed(0)?;
     let mut prepared = convert::prepare(&request.ctx, kind, &name, draft.spec, None, seed, &[]).await?;
@@ -45,8 +45,8 @@ pub(super) async fn put(kind: Kind, mut request: Request) -> Answer {
     let body = request.document(bytes_max(kind, &request), None).await?;
     let mut tried = 0;
     loop {
-        let draft = read_named(kind, &name, body.to_document_of(kind))?;
         let existing = present(&request, kind, &name)?;
+        let draft = read_named(kind, &name, body.to_document_of(kind), existing.as_deref())?;
         match replace(&request, kind, &name, draft, existing, guard, tried).await {
             Err(problem) if problem.is_version_moved() && guard == Guard::None && tried + 1 < TRIES_MAX => {
                 tried += 1;
@@ -83,7 +83,7 @@ pub(super) async fn patch(kind: Kind, mut request: Request) -> Answer {
         }
         patch_file(&patch, &mut document);
         merge(&mut document, &patch);
-        let draft = read_named(kind, &name, document)?;
+        let draft = read_named(kind, &name, document, Some(&*existing))?;
         // The object must still have the version that the patch was merged with.
         let guard_now = match guard {
             Guard::None | Guard::Present => Guard::Version(existing.meta.version),
@@ -132,8 +132,14 @@ pub(super) async fn delete(kind: Kind, request: Request) -> Answer {
 }
 
 /// Reads a document for the object that the path names.
-fn read_named(kind: Kind, name: &Name, body: Value) -> Result<Draft<Fields>, Problem> {
-    let draft = convert::read(kind, body).map_err(Problem::invalid)?;
+fn read_named(
+    kind: Kind,
+    name: &Name,
+    body: Value,
+    existing: Option<&Object>,
+) -> Result<Draft<Fields>, Problem> {
+    let draft =
+        convert::read_over(kind, body, existing.map(|object| (name, object))).map_err(Problem::invalid)?;
     match &draft.name {
         Some(given_name) if given_name != name => Err(Problem::field(
             "/name",
@@ -203,6 +209,7 @@ async fn propose(
         description: carried.description,
         expect,
     };
+    token::note_creator(request, &mut change)?;
     let admitted = request.ctx.handle().read(|state| admission::admit(state, &mut change));
     prepared.warnings.extend(admitted.map_err(|error| Problem::invalid(vec![error]))?);
     let mut changes = vec![change];
@@ -245,11 +252,11 @@ async fn respond(
         let now = request.ctx.now();
         let meta = Meta { version, created: now, updated: now, ..Meta::default() };
         let put = Object { meta, spec: prepared.spec.clone() };
-        let mut body = convert::render(name, &put, Detail::Whole)?;
+        let mut body = convert::render_for(request, name, &put, Detail::Whole)?;
         show_token(request, &mut body, &put.spec, prepared.token.as_deref());
         return Ok(reply::warning(reply::object(status, &body, version)?, &prepared.warnings));
     };
-    let mut body = convert::render(name, &object, Detail::Whole)?;
+    let mut body = convert::render_for(request, name, &object, Detail::Whole)?;
     show_token(request, &mut body, &object.spec, prepared.token.as_deref());
     Ok(reply::warning(reply::object(status, &body, object.meta.version)?, &prepared.warnings))
 }

@@ -16,6 +16,7 @@ use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::job_warnings::unstopped_batches;
+use crate::routes::resources::refuse_masked;
 use rscaler_access::Access;
 use rscaler_access::caller::Caller;
 use rscaler_types::{
@@ -321,6 +322,7 @@ async fn without_nodes(request: &mut Request) -> Result<RunRequest, Problem> {
 fn what(request: &Request, mut body: RunRequest) -> Result<What, Problem> {
     match (body.command.take(), body.action.take(), body.invoke.take()) {
         (Some(script), None, None) => {
+            refuse_masked(&mut serde_json::json!({"env": body.env})).map_err(Problem::invalid)?;
             let kind = ActionKind::Command(CommandAction {
                 script: script.into(),
                 args: values(std::mem::take(&mut body.args)),

@@ -40,7 +40,8 @@ async fn list(request: Request) -> Answer {
             .filter(|run| caller.sees(state, &ResourceRef::Run(run.id)));
         seen.take(LISTED_MAX).map(|run| RunRows::new(state, run)).collect()
     });
-    reply::paged(query, found.into_iter().map(|rows| rows.show(rscaler_types::Run::new)))
+    let runs = found.into_iter().map(|rows| rows.show(&request, rscaler_types::Run::new));
+    reply::paged(query, runs.collect::<Result<Vec<_>, _>>()?)
 }
 
 fn unresolved_failures(state: &State) -> Vec<&Arc<Run>> {

@@ -65,6 +65,7 @@ pub(super) async fn check_start(request: &Request, start: &StartJob) -> Result<V
     request.ctx.handle().read(|state| {
         warnings.extend(job_warnings::of_start(state, start, &state.preview_job(start).unwrap_or_default()));
     });
+    super::secrecy::hide_other_jobs(request, &mut warnings);
     Ok(warnings)
 }
 
@@ -104,6 +105,7 @@ pub(super) async fn plan_of(request: &Request, start: &StartJob) -> Result<JobPl
         .collect();
     plan.steps = steps.into_iter().map(planned_step).collect();
     plan.warnings.extend(rollout_warnings::unreachable_hosts(request.ctx.handle(), &plan.steps));
+    super::secrecy::conceal_plan(request, &start.job, &mut plan)?;
     Ok(plan)
 }
 

@@ -14,6 +14,7 @@ pub(crate) mod rollout_warnings;
 pub(super) mod run_output;
 pub(super) mod schedules;
 mod search;
+mod secrecy;
 mod sent_script;
 pub(super) mod task_files;
 pub(super) mod terminal_sessions;
@@ -155,7 +156,8 @@ async fn list_runs(request: Request) -> Answer {
         let page = page(state.runs_before(before).map(|run| (run.id.0, run)), limit, passes);
         (page.found.into_iter().map(|run| RunRows::new(state, run)).collect::<Vec<_>>(), page.next)
     });
-    let items: Vec<Run> = found.into_iter().map(|found| found.show(Run::new)).collect();
+    let items: Vec<Run> =
+        found.into_iter().map(|found| found.show(&request, Run::new)).collect::<Result<_, _>>()?;
     reply::ok(&List { items, next: next.map(|id| id.to_string()) })
 }
 
@@ -196,13 +198,14 @@ struct RunRows {
 impl RunRows {
     fn show(
         self,
+        request: &Request,
         convert: fn(
             &rscaler_model::Run,
             &[Option<Arc<rscaler_model::Action>>],
             u32,
             rscaler_model::Clock,
         ) -> Run,
-    ) -> Run {
+    ) -> Result<Run, Problem> {
         let mut run =
             Run { projects: self.projects, ..convert(&self.run, &self.actions, self.asking, self.clock) };
         run.cause.reason = run.cause.reason.or(self.alert);
@@ -215,7 +218,8 @@ impl RunRows {
         run.outcome = self.outcome;
         run.rollback = self.rollback;
         run.undoes = outcomes::undone_run(&self.run);
-        run
+        secrecy::conceal_run(request, &self.run, &mut run)?;
+        Ok(run)
     }
 
     fn new(state: &State, run: &Arc<rscaler_model::Run>) -> RunRows {
@@ -272,9 +276,13 @@ fn find_run(request: &Request, id: RunId) -> Result<Run, Problem> {
         Some((RunRows::new(state, run), to_come, job_warnings::of_run(state, run), refusals))
     });
     let (found, to_come, warnings, refusals) = found.ok_or_else(|| Problem::not_found("run", id))?;
-    let mut run = found.show(Run::in_full);
+    let mut run = found.show(request, Run::in_full)?;
     run.warnings = warnings;
     [run.retry_refusal, run.retry_failed_refusal] = refusals;
+    secrecy::hide_other_jobs(
+        request,
+        run.warnings.iter_mut().chain(&mut run.retry_refusal).chain(&mut run.retry_failed_refusal),
+    );
     if let Some(rollout) = &mut run.rollout {
         rollout.to_come = to_come;
     }
@@ -310,7 +318,8 @@ async fn retry_run(mut request: Request) -> Answer {
         Some(risk) if failed_only => Some(format!("{risk}: if it does, repeat all of that run")),
         _ => None,
     };
-    let warnings = Vec::from_iter(warning.into_iter().chain(conflicts));
+    let mut warnings = Vec::from_iter(warning.into_iter().chain(conflicts));
+    secrecy::hide_other_jobs(&request, &mut warnings);
     Ok(reply::warning(act::started(&request, &reply).await?, &warnings))
 }
 

@@ -76,7 +76,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         ),
         Endpoint::post(
             "/api/v1/samples",
-            Access::OPERATOR.somewhere(),
+            Access::PUSHER.somewhere(),
             "Stores samples of push counters",
             push::push,
         )

@@ -15,7 +15,7 @@ use super::write::{Row, Sender, write};
 use crate::request::Request;
 use crate::routes::endpoint::Answer;
 use crate::routes::reply;
-use rscaler_access::OPERATE;
+use rscaler_access::PUSH;
 use rscaler_types::{FieldError, Problem, Pushed, ResourceRef, Sample};
 
 /// Limit (Counters): The size of one request that pushes samples as JSON.
@@ -47,6 +47,7 @@ async fn store(request: &Request, mut samples: Vec<PushedSample<'_>>) -> Answer 
         return Err(Problem::field("/samples", detail));
     }
     authorize(request, &samples)?;
+    request.ctx.pushers().note(request.caller()?);
     request.referred(|state| check(state, &samples)).await.map_err(Problem::invalid)?;
     samples.iter_mut().for_each(PushedSample::move_into_key);
     let now = request.ctx.now_exactly().0;
@@ -61,13 +62,13 @@ async fn store(request: &Request, mut samples: Vec<PushedSample<'_>>) -> Answer 
 
 fn authorize(request: &Request, samples: &[PushedSample<'_>]) -> Result<(), Problem> {
     let caller = request.caller()?;
-    if caller.has(OPERATE) {
+    if caller.has(PUSH) {
         return Ok(());
     }
     let owners: BTreeSet<_> = samples.iter().map(PushedSample::owner).collect();
     let mut owners =
         owners.into_iter().filter_map(|(kind, name)| Some(ResourceRef::Object(kind, Name::new(name).ok()?)));
-    request.ctx.handle().read(|state| owners.try_for_each(|owner| caller.need_for(state, OPERATE, &owner)))
+    request.ctx.handle().read(|state| owners.try_for_each(|owner| caller.need_for(state, PUSH, &owner)))
 }
 
 /// Like [`Pushed`], but the texts are borrowed from the body.

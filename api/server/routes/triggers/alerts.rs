@@ -1,7 +1,7 @@
 //! Lists the current alerts and the recurring maintenance windows.
 
 use rscaler_access::caller::Caller;
-use rscaler_access::{Access, VIEW};
+use rscaler_access::{Access, QUERY, VIEW};
 use rscaler_model::holds::HoldReport;
 use rscaler_model::{Kind, LabelSelector, Name, Spec};
 use rscaler_state::{ALERTS_LISTED_MAX, ActiveAlert, State, holds};
@@ -35,7 +35,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 /// The alerts of a trigger that the caller may see.
 pub(crate) fn visible(state: &State, caller: &Caller, trigger: &Name) -> Vec<ActiveAlert> {
     let all = state.alerts_of(trigger).take(rscaler_model::Alert::PER_TRIGGER_MAX);
-    all.filter(|active| caller.has_for_alert(state, VIEW, trigger, &active.alert)).collect()
+    all.filter(|active| caller.has_for_alert(state, QUERY, trigger, &active.alert)).collect()
 }
 
 /// Alerts of one trigger as the API shows them.

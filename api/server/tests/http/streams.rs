@@ -193,19 +193,19 @@ async fn answers_that_nobody_reads_are_bounded_for_each_caller() {
     let socket = TcpSocket::new_v4().unwrap();
     socket.set_recv_buffer_size(4096).unwrap();
     let mut slow = socket.connect(fixture.address).await.unwrap();
-    let head = format!("GET {path} HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {VIEWER}\r\n\r\n");
+    let head = format!("GET {path} HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {OPERATOR}\r\n\r\n");
     slow.write_all(head.as_bytes()).await.unwrap();
     let ask = async |token: &str| {
         Answer::read(fixture.request(Method::GET, path, token).send().await.unwrap()).await.status
     };
     let begun = tokio::time::Instant::now();
-    while ask(VIEWER).await != 429 {
+    while ask(OPERATOR).await != 429 {
         assert!(begun.elapsed() < TIMEOUT, "the answer that is not read counts");
     }
     assert_eq!(ask(ADMIN).await, 200);
-    assert_eq!(fixture.client(VIEWER).whoami().await.unwrap().actor, "token/viewer");
+    assert_eq!(fixture.client(OPERATOR).whoami().await.unwrap().actor, "token/operator");
     drop(slow);
-    while ask(VIEWER).await != 200 {
+    while ask(OPERATOR).await != 200 {
         assert!(begun.elapsed() < TIMEOUT * 2, "there is room again once the client is gone");
     }
 }

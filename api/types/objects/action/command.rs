@@ -18,7 +18,7 @@ pub struct CommandAction {
     /// or `stdin`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub args: Vec<Text>,
-    /// Environment variables of the script. Everybody who may read the action sees them: write a password as `{secret: NAME}`.
+    /// Environment variables of the script. A value may be `{secret: NAME}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, Text>,
     /// What the script reads from its standard input. `$RSCALER_STDIN_BYTES` says how many bytes that are.

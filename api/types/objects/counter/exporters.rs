@@ -136,7 +136,8 @@ pub struct ScrapeCounter {
     /// Further headers of the request. A value may be a secret.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, Text>,
-    /// The label `instance` of its series, in which `{node}` and `{host}` are replaced. By default the host and the port.
+    /// The label `instance` of its series, in which `{node}` and `{host}` are replaced. By default the host and the port, or
+    /// for a probe its URL without the query.
     pub instance: Option<String>,
     /// Turn this on to keep the exporter's own `job` and `instance`, as a Pushgateway needs it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -269,10 +270,11 @@ impl From<&rscaler_model::RemoteWriteCounter> for RemoteWriteCounter {
 
 impl From<ScrapeCounter> for rscaler_model::ScrapeCounter {
     fn from(counter: ScrapeCounter) -> Self {
+        let usual = rscaler_model::ScrapeCounter::instance_without_query(&counter.url, counter.probe);
         let options = ScrapeOptions {
             honor_labels: counter.honor_labels,
             headers: counter.headers.into_iter().map(|(name, text)| (name, text.into())).collect(),
-            instance: counter.instance,
+            instance: counter.instance.or(usual.map(str::to_string)),
             expect_status: counter.expect_status,
             expect_text: counter.expect_text,
             is_tcp: counter.url.starts_with("tcp://"),
@@ -307,7 +309,13 @@ impl From<&rscaler_model::ScrapeCounter> for ScrapeCounter {
             ca: counter.ca.as_ref().map(Into::into),
             insecure: counter.insecure,
             headers: options.headers.iter().map(|(name, value)| (name.clone(), value.into())).collect(),
-            instance: options.instance.clone(),
+            instance: match rscaler_model::ScrapeCounter::instance_without_query(&counter.url, counter.probe)
+            {
+                Some(usual) => Some(options.instance.as_ref().unwrap_or(&counter.url))
+                    .filter(|own| *own != usual)
+                    .cloned(),
+                None => options.instance.clone(),
+            },
             honor_labels: options.honor_labels,
             metric_relabel_configs: relabel::show(counter.filter.relabelling()),
             expect_status: options.expect_status.clone(),

@@ -99,6 +99,8 @@ pub fn kind_of(fact: &Fact, evidence: Vec<Evidence>) -> Option<EventKind> {
         | RenewalFinished | RenewalUndoStarted | RenewalUndone => EventKind::Scaled(fact.cluster.clone()?),
         CounterTried => EventKind::CounterTried(counter?),
         ClusterReadingFailed | ClusterReadingRecovered => EventKind::ClusterReading(fact.cluster.clone()?),
+        // This is no change of the object, so it takes the kind of other events about keys.
+        SecretErased => EventKind::KeysChanged,
         SamplesDeleted | SamplesTrimmed | SeriesEvicted => EventKind::SamplesDeleted,
         JoinTokenCreated => EventKind::JoinTokenCreated,
         PeerJoined | BackupRestored => EventKind::PeerJoined(fact.peer?),
@@ -121,7 +123,7 @@ pub fn kind_of(fact: &Fact, evidence: Vec<Evidence>) -> Option<EventKind> {
         PeerClockAhead | PeerClockBehind | PeerClockRecovered => EventKind::PeerClock(fact.peer?),
         ClockSetBack => EventKind::ClockSetBack,
         KeyRotationStarted | KeyRotated | KeyringConfirmed | RecoveryKeyCreated | RecoveryKeyReplaced
-        | RecoveryKeyConfirmed => EventKind::KeysChanged,
+        | RecoveryKeyFetched | RecoveryKeyConfirmed => EventKind::KeysChanged,
         BackupRequested => EventKind::BackupTaken,
     })
 }

@@ -82,6 +82,11 @@ impl ScrapeCounter {
     /// This placeholder in the URL is replaced by a node's hostname.
     pub const HOST: &str = "{host}";
 
+    /// The `instance` that a probe gets if its URL has a query. Labels are public, and a query may be a credential.
+    pub fn instance_without_query(url: &str, is_probe: bool) -> Option<&str> {
+        url.split_once('?').filter(|_| is_probe).map(|(instance, _)| instance)
+    }
+
     pub fn options(&self) -> &ScrapeOptions {
         &self.filter.scrape
     }

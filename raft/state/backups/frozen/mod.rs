@@ -4,8 +4,16 @@ use super::versioned::{Rules, TODAY};
 use rscaler_model::level;
 
 pub(super) fn rules(level: u16) -> &'static Rules {
-    if level < level::EVIDENCE { &BEFORE_EVIDENCE } else { &TODAY }
+    match level {
+        ..level::EVIDENCE => &BEFORE_EVIDENCE,
+        level::EVIDENCE..level::WORKING_PAUSE => &BEFORE_WORKING_PAUSE,
+        _ => &TODAY,
+    }
 }
 
+/// A paused control plane starts no run, not even for a person.
+const BEFORE_WORKING_PAUSE: Rules = Rules { runs_during_pause: |_, _| false, ..TODAY };
+
 /// Only the last failure and the present version of a plan are stored.
-const BEFORE_EVIDENCE: Rules = Rules { count_failure: |_, _| {}, keep_earlier_plan: |_, _, _, _| {} };
+const BEFORE_EVIDENCE: Rules =
+    Rules { count_failure: |_, _| {}, keep_earlier_plan: |_, _, _, _| {}, ..BEFORE_WORKING_PAUSE };

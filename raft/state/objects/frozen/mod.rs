@@ -10,9 +10,13 @@ pub(super) fn rules(level: u16) -> &'static Rules {
         ..level::SLIPS => &BEFORE_SLIPS,
         level::SLIPS..level::BELONGINGS => &BEFORE_BELONGINGS,
         level::BELONGINGS..level::PARSED_SCRIPTS => &BEFORE_PARSED_SCRIPTS,
+        level::PARSED_SCRIPTS..level::KEPT_SECRETS => &BEFORE_KEPT_SECRETS,
         _ => &TODAY,
     }
 }
+
+/// A deleted or overwritten secret is gone at once.
+const BEFORE_KEPT_SECRETS: Rules = Rules { keep_secrets: |_, _| {}, ..TODAY };
 
 /// A webhook must also fill the optional parameters that a script reads. Two refusals depend on the levels of the peers.
 /// Facts belong to the name of a host, and its maintenance windows block its deletion.
@@ -26,7 +30,7 @@ const BEFORE_PARSED_SCRIPTS: Rules = Rules {
         rscaler_model::frozen::check_content(spec, errors);
         agree_with_older_peers(state, spec, errors);
     },
-    ..TODAY
+    ..BEFORE_KEPT_SECRETS
 };
 
 /// Nothing is kept for an undo. The type and the result of an action don't matter to the steps that name it.

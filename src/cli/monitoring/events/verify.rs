@@ -42,13 +42,47 @@ pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done
 }
 
 /// Returns whether an exported event matches the stored one. Some differences are allowed: the control plane may have deleted the changed
-/// fields since the export, exports from before 0.4.0 have no fact, and each version writes its own text and severity.
+/// fields since the export, exports from before 0.4.0 have no fact, each version writes its own text and severity,
+/// and the two readers may see different values.
 fn agrees(known: &Event, exported: &Event) -> bool {
-    let changes = if known.changes.is_empty() { Vec::new() } else { exported.changes.clone() };
+    let mut changes = if known.changes.is_empty() { Vec::new() } else { exported.changes.clone() };
+    for (exported, known) in changes.iter_mut().zip(&known.changes) {
+        for (exported, known) in [(&mut exported.before, &known.before), (&mut exported.after, &known.after)]
+        {
+            if exported
+                .as_ref()
+                .zip(known.as_ref())
+                .is_some_and(|(one, other)| differ_only_in_masks(one, other))
+            {
+                exported.clone_from(known);
+            }
+        }
+    }
     let fact = if exported.fact.kind.is_empty() { known.fact.clone() } else { exported.fact.clone() };
     let comparable =
         Event { changes, fact, text: known.text.clone(), severity: known.severity, ..exported.clone() };
     is_same(&json!(known), &json!(comparable))
+}
+
+/// Whether two values are the same, apart from the parts that were masked for the reader of one of them.
+fn differ_only_in_masks(one: &Value, other: &Value) -> bool {
+    let masks = |one: &Value, other: &Value| {
+        let start = one.as_str().and_then(|text| text.strip_suffix(rscaler_types::masks::MASK));
+        start.is_some_and(|start| other.as_str().unwrap_or_default().starts_with(start.trim_end_matches('/')))
+    };
+    match (one, other) {
+        (Value::Array(one), Value::Array(other)) => {
+            one.len() == other.len()
+                && one.iter().zip(other).all(|(one, other)| differ_only_in_masks(one, other))
+        }
+        (Value::Object(one), Value::Object(other)) => {
+            one.len() == other.len()
+                && one
+                    .iter()
+                    .all(|(key, one)| other.get(key).is_some_and(|other| differ_only_in_masks(one, other)))
+        }
+        _ => is_same(one, other) || masks(one, other) || masks(other, one),
+    }
 }
 
 /// Compares JSON values, with numbers compared as floats, because tools such as jq write 4.0 as 4.

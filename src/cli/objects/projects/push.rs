@@ -108,10 +108,7 @@ fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
     // Report what is left out. Without its settings files or `.git`, a script may still run but behave differently than in the checkout.
     if !left_out.is_empty() {
         left_out.sort();
-        eprintln!(
-            "left out what git ignores: {}. --all uploads these files too, and all users can then read them",
-            in_a_row(left_out.iter())
-        );
+        eprintln!("left out what git ignores: {}. --all uploads these files too", in_a_row(left_out.iter()));
     }
     if !args.with_git && args.directory.join(".git").is_dir() {
         eprintln!("left out .git. If a script calls git in its directory, add --with-git");

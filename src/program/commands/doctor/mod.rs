@@ -22,7 +22,7 @@ use rscaler_cli::output;
 use rscaler_cli::output::{Format, coloured, printable};
 
 /// The checks, in the order in which they are shown.
-const CHECKS: [&str; 17] = [
+const CHECKS: [&str; 18] = [
     "peers",
     "steadiness",
     "service",
@@ -33,6 +33,7 @@ const CHECKS: [&str; 17] = [
     "memory",
     "versions",
     "certificates",
+    "tokens",
     "java",
     "python",
     "confinement",

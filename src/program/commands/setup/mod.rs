@@ -108,7 +108,7 @@ pub(crate) async fn init(at: &Where, format: Format, args: InitArgs) -> Done {
     }
     if new && !is_new {
         return Err(Failure::Failed(format!(
-            "{shown} has the data of a peer: to give it up, stop the service and empty it"
+            "{shown} has the data of a peer: to give it up, stop the service and move the directory aside, because it may hold backups"
         )));
     }
     let text = settings::complete(&installation.text, own.name.as_deref(), own.address.as_deref(), || {
@@ -139,7 +139,7 @@ pub(crate) async fn join(at: &Where, format: Format, args: JoinArgs) -> Done {
     if is_taken(&data_dir) {
         return Err(Failure::Failed(format!(
             "this machine has a peer already, which `sudo rscaler init` starts. To give up its data and join as a new peer, \
-             stop the service and empty {}",
+             stop the service and move {} aside, because it may hold backups",
             data_dir.display()
         )));
     }
@@ -402,21 +402,17 @@ struct InitialSecrets {
     recovery_key: Option<RecoveryKey>,
 }
 
-/// Gives a control plane without users a recovery key, a backup plan and its first user.
+/// Gives a control plane without users its first user, and fetches its recovery key.
 async fn create_initial_objects(client: &Client) -> Result<InitialSecrets, Failure> {
     if !client.list::<Value>(Kind::User, None, 1).await?.is_empty() {
         return Ok(InitialSecrets::default());
     }
-    // Create the key before the plan, so that it opens the plan's first backup. A failure is only reported: an existing control plane
-    // may have a key already.
+    // A failure is only reported: somebody may have saved the key of an existing control plane already.
     let recovery_key = recovery_key::create(client, false).await;
     if let Err(failure) = &recovery_key {
         eprintln!("no recovery key was made: {}", failure.message().unwrap_or_default());
     }
     let recovery_key = recovery_key.ok();
-    if client.list::<Value>(Kind::BackupPlan, None, 1).await?.is_empty() {
-        client.create(Kind::BackupPlan, &json!({"name": "daily", "cron": "0 3 * * *"})).await?;
-    }
     let password = Alphanumeric.sample_string(&mut rand::rng(), PASSWORD_CHARS);
     client.create(Kind::User, &json!({"name": FIRST_USER, "role": "admin", "password": password})).await?;
     Ok(InitialSecrets { password: Some(password), recovery_key })

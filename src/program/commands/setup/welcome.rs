@@ -41,8 +41,7 @@ impl Welcome {
             rows.push(("Backups", "daily, in the data directory".to_string()));
         }
         if let Some(key) = recovery_key {
-            let advice =
-                "opens the backups (shown only now): save it, and run `rscaler recovery-key confirm`";
+            let advice = "opens the backups: save it, and run `rscaler recovery-key confirm`";
             rows.extend([("Recovery key", key), ("", advice.to_string())]);
         }
         let login = match password {

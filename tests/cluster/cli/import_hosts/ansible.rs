@@ -191,7 +191,11 @@ fn passwords_are_named_but_not_printed() {
     )
     .write("group_vars/web/vault.yml", "$ANSIBLE_VAULT;1.1;AES256\n6162\n")
     .write("group_vars/db.yml", "root: hunter2e\nansible_password: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  6364\n");
-    let imported = home.import("ansible-inventory hosts");
+    assert_eq!(
+        home.import("ansible-inventory hosts").get("node", "web1")["labels"],
+        json!({"group.web": "true"})
+    );
+    let imported = home.import("ansible-inventory hosts --labels db_pass,url,copy,role");
     imported.assert_hides("hunter2");
     assert_eq!(imported.get("node", "web1")["labels"], json!({"group.web": "true", "role": "front"}));
     assert_eq!(imported.profile_of("web1"), imported.profile_of("web2"));

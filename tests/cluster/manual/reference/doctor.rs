@@ -17,7 +17,8 @@ use crate::manual::page::in_repository;
 const COMMAND_FILE: &str = "src/program/commands/doctor/mod.rs";
 
 /// The folders with the functions that make findings.
-const FOLDERS: [&str; 3] = ["src/program/commands/doctor", "src/program/diagnosis", "api/queries/forward"];
+const FOLDERS: [&str; 4] =
+    ["src/program/commands/doctor", "src/program/diagnosis", "api/queries/forward", "api/server/pushers"];
 
 /// These functions only pass on a finding that is described elsewhere, or report that some check could not be made.
 const FUNCTIONS_WITHOUT_CASES: [&str; 3] = ["summary_of_failed_readings", "unsteadiness", "unanswered"];

@@ -1,5 +1,5 @@
 import { Button, Modal } from "@mantine/core";
-import { useState } from "react";
+import { type ReactNode, useState } from "react";
 
 /** Asks before something is done that cannot be undone. */
 export function Confirm({
@@ -11,6 +11,7 @@ export function Confirm({
   returnFocus = true,
   onClose,
   onYes,
+  children,
 }: {
   open: boolean;
   title: string;
@@ -23,6 +24,8 @@ export function Confirm({
   returnFocus?: boolean;
   onClose: () => void;
   onYes: () => Promise<unknown>;
+  /** Choices below the text. */
+  children?: ReactNode;
 }) {
   const [busy, setBusy] = useState(false);
   return (
@@ -31,6 +34,7 @@ export function Confirm({
         {[text].flat().map((paragraph) => (
           <p key={paragraph}>{paragraph}</p>
         ))}
+        {children}
         <div className="row">
           <Button
             variant="filled"

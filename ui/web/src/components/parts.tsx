@@ -223,9 +223,9 @@ export function FieldError({ error }: { error: ReactNode }) {
   return error ? <p className="field-error">{error}</p> : null;
 }
 
-/** Lets the browser save a text as a file. */
-export function download(name: string, text: string, type = "text/plain"): void {
-  const url = URL.createObjectURL(new Blob([text], { type }));
+/** Lets the browser save a text or other content as a file. */
+export function download(name: string, content: string | Blob, type = "text/plain"): void {
+  const url = URL.createObjectURL(new Blob([content], { type }));
   const link = document.createElement("a");
   link.href = url;
   link.download = name;

@@ -14,10 +14,16 @@ const MANUAL_DAYS_MAX: u32 = 8;
 
 #[derive(Default)]
 pub struct Backups {
-    /// Whether the control plane was restored paused.
+    /// Whether the control plane is paused after a restore or a recovery.
     pub is_paused: bool,
-    /// The last good backup, planned or not.
+    /// Whether that pause follows a restore, so that it does not even watch.
+    pub is_isolated: bool,
+    /// The last backup that was stored, planned or not.
     pub last: Option<Timestamp>,
+    /// The last backup that a client has stored. The client got the key with it.
+    pub downloaded: Option<Timestamp>,
+    /// Whether the peers still hold the recovery key.
+    pub holds_key: bool,
     pub plans: Vec<BackupPlan>,
     pub recovery_key: Option<RecoveryKey>,
     /// The number of the key that seals secrets.
@@ -42,6 +48,23 @@ pub struct RecoveryKey {
     pub has_backup: bool,
 }
 
+impl Backups {
+    /// Whether a person has confirmed a keyring with the key in use.
+    pub fn has_keyring(&self) -> bool {
+        self.saved_key.is_some_and(|saved| saved >= self.key_in_use)
+    }
+
+    /// Whether a person has confirmed a key that opens new backups. Until then, those of plans don't count as good.
+    pub fn has_saved_key(&self) -> bool {
+        self.has_keyring() || self.recovery_key.as_ref().is_some_and(|key| key.is_confirmed)
+    }
+
+    /// The last backup that could be restored if the peers were lost.
+    pub fn last_good(&self) -> Option<Timestamp> {
+        if self.has_saved_key() { self.last } else { self.downloaded }
+    }
+}
+
 impl BackupPlan {
     /// When the next backup is due. The first one is due at once.
     pub fn due(&self) -> Option<Timestamp> {
@@ -54,7 +77,11 @@ impl BackupPlan {
 
 pub fn find(backups: &Backups, now: Timestamp) -> Vec<Issue> {
     if backups.is_paused {
-        return vec![Issue::new(Cause::Paused)];
+        return vec![Issue::new(if backups.is_isolated {
+            Cause::Paused
+        } else {
+            Cause::PausedAfterRecovery
+        })];
     }
     let mut causes: Vec<Cause> = backups.plans.iter().filter_map(|plan| of_plan(plan, now)).collect();
     if backups.plans.is_empty() {
@@ -81,14 +108,14 @@ fn of_plan(observed: &BackupPlan, now: Timestamp) -> Option<Cause> {
 
 /// One confirmed key is enough to open backups: the recovery key, or a keyring with the key that is in use.
 pub fn missing_key(backups: &Backups) -> Option<Cause> {
-    let has_keyring = backups.saved_key.is_some_and(|saved| saved >= backups.key_in_use);
-    if backups.is_paused || backups.last.is_none() || has_keyring {
+    if backups.is_paused || backups.last.is_none() || backups.has_keyring() {
         return None;
     }
     let has_recovery_key = backups.recovery_key.is_some();
     match backups.recovery_key {
         Some(RecoveryKey { is_confirmed: true, has_backup: true }) => None,
         Some(RecoveryKey { is_confirmed: true, .. }) => Some(Cause::BackupPredatesKey),
+        _ if backups.holds_key && backups.saved_key.is_none() => Some(Cause::KeyNotSaved),
         _ if backups.saved_key.is_some() => Some(Cause::KeyringOutdated { has_recovery_key }),
         _ => Some(Cause::NoConfirmedKey { has_recovery_key }),
     }

@@ -75,5 +75,6 @@ fn reported_causes(report: &PeerReport) -> Vec<Cause> {
         PeerReport::LostSamples(losses) => {
             losses.into_iter().map(|loss| Cause::SamplesLost { loss }).collect()
         }
+        PeerReport::SamplesFill(since) => since.map(|_| Cause::SamplesFill).into_iter().collect(),
     }
 }

@@ -28,8 +28,8 @@ pub(super) fn endpoints() -> Vec<Endpoint> {
         Endpoint::post("/api/v1/undo", Access::OPERATOR.somewhere(), "Undoes a change, or brings back a version", undo::undo)
             .describe(
                 "An object that can't be brought back stays as it is: its `effect` is `unchanged`, and its `warnings` say why. \
-                 The others are changed together, or not at all. Users, tokens, groups, identity providers, deleted \
-                 secrets and overwritten passwords never come back. For a day, an object gets back what belonged to it, such as \
+                 The others are changed together, or not at all. Users, tokens, groups, identity providers and \
+                 overwritten passwords never come back. For a day, secrets do, and an object gets back what belonged to it, such as \
                  its passwords, releases, host keys and samples. Each object needs the same rights as for changing it by hand.",
             )
             .body::<Undo>()
@@ -84,8 +84,6 @@ fn entry(request: &Request, event: &Arc<Event>) -> Result<HistoryEntry, Problem>
     let batch = request.ctx.handle().read(|state| state.batch_of(event.id));
     let entry = HistoryEntry::of(event, *batch.start());
     let mut entry = entry.ok_or_else(|| Problem::internal(&"an event without a change"))?;
-    if let Some(revision) = &event.revision {
-        entry.diff = revised_fields(event.kind.changed_object().map(|(_, name)| name), revision)?;
-    }
+    entry.diff = revised_fields(request.ctx.handle(), request.caller()?, event)?;
     Ok(entry)
 }

@@ -1,5 +1,6 @@
 //! Finds the changes that bring back earlier versions, and applies them with the caller's rights.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rscaler_access::ADMINISTER;
@@ -97,6 +98,12 @@ pub(super) async fn undo(mut request: Request) -> Answer {
         uids.push(None);
         objects.push(format!("host `{host}`"));
     }
+    for (name, Reversed { change, uid }) in request.ctx.handle().read(|state| needed_secrets(state, &changes))
+    {
+        changes.push(change);
+        uids.push(uid);
+        objects.push(format!("secret `{name}`"));
+    }
     let of_packs: Vec<Option<String>> = request
         .ctx
         .handle()
@@ -114,6 +121,25 @@ pub(super) async fn undo(mut request: Request) -> Answer {
     }
     applied.append(&mut left);
     reply::ok(&ApplyAnswer { dry_run: asked.dry_run, changes: applied })
+}
+
+/// Brings back the deleted secrets that the returning objects refer to, if they are still kept.
+fn needed_secrets(state: &State, changes: &[Change]) -> Vec<(Name, Reversed)> {
+    let mut needed = BTreeSet::new();
+    let mut returning = BTreeSet::new();
+    for change in changes {
+        let Change::Put { name, spec, .. } = change else { continue };
+        returning.insert((spec.kind(), name.clone()));
+        needed.extend(spec.references().into_iter().map(|(referred, _)| referred));
+    }
+    let missing = needed
+        .difference(&returning)
+        .filter(|(kind, name)| *kind == Kind::Secret && state.object(*kind, name).is_none());
+    let restore = |name: &Name| {
+        let (_, newest) = state.holders_of_sealed_values(Kind::Secret, name).next()?;
+        Some((name.clone(), put_back(state, name, newest, &[]).ok()?))
+    };
+    missing.filter_map(|(_, name)| restore(name)).collect()
 }
 
 /// Explains why the changes are refused. It names objects instead of JSON pointers, because the caller has sent no documents.

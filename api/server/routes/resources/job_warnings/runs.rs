@@ -78,7 +78,7 @@ pub(super) fn of_conflicts(job: &Name, conflicts: &[ReleaseConflict]) -> Vec<Str
         ),
         ReleaseConflict::Order(other) => format!(
             "after this run, new hosts of the cluster get the release of job `{other}` before that of `{job}`: \
-             that is right if both install the same application, but if `{other}` builds on it, give that job `after: {job}`"
+             that is right if both install the same application, but if job `{other}` builds on it, give that job `after: {job}`"
         ),
     });
     warnings.collect()

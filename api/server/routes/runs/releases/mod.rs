@@ -94,6 +94,7 @@ impl ReleaseStart {
     async fn plan(&self, request: &Request) -> Result<ReleasePlan, Problem> {
         let ReleaseStart { entry, source, start } = self;
         let mut plan = jobs::plan_of(request, start).await?;
+        let caller = request.caller()?;
         request.ctx.handle().read(|state| {
             let job = state.job(&start.job).ok_or_else(|| missing(Kind::Job, &start.job))?;
             let release = show(state, source, entry);
@@ -123,6 +124,7 @@ impl ReleaseStart {
                     present.as_ref().and_then(|present| promotion::carried_settings(start, &with, present)),
                 );
             }
+            plan.warnings.iter_mut().for_each(|warning| caller.hide_other_jobs(state, warning));
             Ok(ReleasePlan {
                 release,
                 with: show_arguments(&with),

@@ -18,7 +18,7 @@ use super::wire::Sample;
 use super::{LookupContext, NotStored, WriteSummary, look_up, own_node, split_port};
 use crate::request::Request;
 use crate::routes::samples::write::{NOTHING, add};
-use rscaler_access::OPERATE;
+use rscaler_access::PUSH;
 use rscaler_access::caller::Caller;
 use rscaler_types::{Problem, SamplesPushed};
 
@@ -72,7 +72,7 @@ fn resolve_target(
             let others = sent.into_iter().filter(|(_, sent, own)| !sent.is_empty() && *sent != own.as_str());
             exported.extend(others.map(|(name, sent, _)| (name, sent.to_string())));
         }
-        Err(_) if caller.has(OPERATE) => labels.extend([("node", node), ("cluster", cluster)]),
+        Err(_) if caller.has(PUSH) => labels.extend([("node", node), ("cluster", cluster)]),
         Err(why) => return Err(why),
     }
     let mut target = String::new();
@@ -354,7 +354,7 @@ impl RemoteWriteCounters {
         sent: &DecodedRequest,
         part: u32,
     ) -> Result<(), Problem> {
-        if sent.rest.metadata.is_empty() || !request.caller()?.has(OPERATE) {
+        if sent.rest.metadata.is_empty() || !request.caller()?.has(PUSH) {
             return Ok(());
         }
         for (name, counter) in &self.counters {

@@ -30,7 +30,7 @@ use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use rscaler_access::caller::Caller;
-use rscaler_access::{Access, OPERATE};
+use rscaler_access::{Access, PUSH};
 use rscaler_types::{Problem, ResourceRef, SamplesPushed};
 
 /// How many names are looked up while the state is locked.
@@ -75,7 +75,7 @@ impl WriteSummary {
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::post("/prometheus/api/v1/write", Access::OPERATOR.somewhere(), "Stores samples that Prometheus or an agent sends", receive)
+        Endpoint::post("/prometheus/api/v1/write", Access::PUSHER.somewhere(), "Stores samples that Prometheus or an agent sends", receive)
             .describe(
                 "Remote write 1.0: Protocol Buffers, compressed with Snappy; at most 8 MiB and 100,000 samples. The label `node`, or else \
                  `instance` without its port, or else `host`, is the name or the `hostname` of a host. A counter of type `remote-write` \
@@ -95,7 +95,7 @@ async fn receive(mut request: Request) -> Answer {
     request
         .ctx
         .handle()
-        .read(State::check_not_paused)
+        .read(State::check_not_isolated)
         .map_err(|refusal| Problem::unavailable(refusal.message))?;
     // Without this header, the body is read as it is.
     let is_snappy =
@@ -115,6 +115,7 @@ async fn receive(mut request: Request) -> Answer {
     let WriteSummary { total, harmless, unwanted, conflict, uncovered, for_push } =
         store(&request, &sent).await?;
     let caller = request.caller()?;
+    request.ctx.pushers().note(caller);
     let lost = total.dropped - harmless;
     request.ctx.metrics().left_out(lost);
     let sender = caller.actor.to_string();
@@ -252,8 +253,8 @@ fn own_node_exactly(state: &State, caller: &Caller, host: &str) -> Found<Name> {
 /// The node with its cluster, if it exists and the caller may operate it.
 fn operated_node(state: &State, caller: &Caller, name: &Name) -> Option<(Name, Name)> {
     let node = state.node(name)?;
-    let may_operate = caller.has_for(state, OPERATE, &ResourceRef::Object(Kind::Node, name.clone()));
-    may_operate.then(|| (name.clone(), node.cluster.clone()))
+    let may_push = caller.has_for(state, PUSH, &ResourceRef::Object(Kind::Node, name.clone()));
+    may_push.then(|| (name.clone(), node.cluster.clone()))
 }
 
 /// The host of an address, and its port if it has one.

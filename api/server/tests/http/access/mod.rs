@@ -81,7 +81,10 @@ async fn every_route_asks_for_its_role() {
         let wrong = ask(&fixture, method, path, Some("rsc_wrong")).await;
         assert_eq!(wrong.status, 401, "{method} {path}");
         for (token, rank) in [(VIEWER, 0), (OPERATOR, 1), (ADMIN, 2)] {
-            let wanted = ["viewer", "operator", "admin"].iter().position(|name| name == role).unwrap();
+            let wanted = [&["query", "viewer"][..], &["push", "operator"], &["admin"]]
+                .iter()
+                .position(|names| names.contains(&role.as_str()))
+                .unwrap();
             let answer = ask(&fixture, method, path, Some(token)).await;
             if rank < wanted {
                 assert_eq!(

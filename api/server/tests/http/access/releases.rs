@@ -72,6 +72,15 @@ async fn a_rollback_past_the_release_of_another_job_warns() {
         let plan = fixture.post("/api/v1/clusters/live/releases/rollback/plan", json!({"to": number})).await;
         assert_eq!(plan.text().contains("release 2 of job `patch` is newer"), warns, "{}", plan.text());
     }
+    let job = fixture.get("/api/v1/clusters/live/releases").await.each("job").remove(0);
+    let ci = fixture
+        .token("only-ship", json!({"grants": [{"role": "operator", "jobs": [job], "clusters": ["live"]}]}))
+        .await;
+    for (number, words) in [(1, "release 2 of another job is newer"), (2, "for another job")] {
+        let path = "clusters/live/releases/rollback/plan";
+        let answer = fixture.send_as(&ci, reqwest::Method::POST, path, json!({"to": number})).await.text();
+        assert!(answer.contains(words) && !answer.contains("`patch`"), "{answer}");
+    }
 }
 
 #[tokio::test]

@@ -33,7 +33,7 @@ pub(super) struct Options {
     /// The private key of hosts for which the file names no key and no password. Default: the key that OpenSSH would use
     #[arg(long, value_name = "FILE")]
     key: Option<String>,
-    /// Which host keys the profiles trust. Default: `accept-new`, unless the file asks for strict checking
+    /// Which host keys the profiles trust. Default: `strict`, unless the file turns `StrictHostKeyChecking` off
     #[arg(long, value_enum, value_name = "POLICY")]
     host_key: Option<HostKey>,
     /// Print only this part of the documents, if they are more than the 10,000 that one `apply` takes
@@ -227,18 +227,14 @@ impl<'a> Converter<'a> {
     }
 
     fn host_key(&mut self, host: &Host) -> &'static str {
-        let (policy, text) = match self.options.host_key.or(host.login.host_key) {
-            Some(HostKey::Strict) => {
-                ("strict", "record its host key with `rscaler host-keys set`; known_hosts is not imported")
-            }
-            Some(HostKey::AcceptNew) => return "accept-new",
-            None => (
-                "accept-new",
-                "the host key of the first connection will be trusted; `--host-key strict` requires a recorded key",
-            ),
-        };
-        self.notes.remark(&host.name, text);
-        policy
+        if self.options.host_key.or(host.login.host_key) == Some(HostKey::AcceptNew) {
+            return "accept-new";
+        }
+        self.notes.remark(
+            &host.name,
+            "after `apply`, check and record the host keys with `rscaler host-keys scan`",
+        );
+        "strict"
     }
 
     /// Returns the reference to a secret. If the secret is new, it also adds the command that stores it.

@@ -38,7 +38,7 @@ pub struct AnsibleArgs {
     /// Also read `group_vars` and `host_vars` in this directory, as a playbook there would
     #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
-    /// The variables that become labels, with commas between them. Default: the variables that the inventory itself sets
+    /// The variables that become labels, with commas between them. Default: none
     #[arg(long, value_name = "VARIABLES", value_delimiter = ',')]
     labels: Option<Vec<String>>,
     #[command(flatten)]

@@ -58,7 +58,7 @@ fn ssh_profiles(fixture: &Fixture, import: &mut Import) -> Names {
             let secret = keys.entry(path).or_insert_with(|| private_key(path, import));
             Some(json!({"secret": secret}))
         };
-        let fields = json!({"user": profile.user, "key": key, "host_key": "accept-new"});
+        let fields = json!({"user": profile.user, "key": key});
         import.add::<rscaler_types::SshProfile>(&profile.name, fields)
     })
 }

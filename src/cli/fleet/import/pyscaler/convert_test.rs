@@ -28,7 +28,7 @@ fn each_kind_of_object_becomes_a_document() {
     let import = import(DUMP);
     for (kind, name, expected) in [
         ("cluster", "shop", json!({})),
-        ("ssh-profile", "ops", json!({"user": "ops", "key": {"secret": "id_rsa"}, "host_key": "accept-new"})),
+        ("ssh-profile", "ops", json!({"user": "ops", "key": {"secret": "id_rsa"}})),
         ("jvm-profile", "tomcat", json!({"port": 18000, "user": "monitor", "password": "jmx-password"})),
         ("jvm-profile", "solr", json!({"port": 18001})),
         (

@@ -1,3 +1,4 @@
+import { useMay } from "../../api/rights";
 import type { Field } from "../../lib/forms/schema";
 import { nameOf } from "../../lib/setup/plan";
 import { contentOfFile } from "../../lib/uploads";
@@ -10,12 +11,16 @@ export function FileFields({ fields, state }: { fields: Field[]; state: FormStat
   const { value, onChange, errors } = state;
   const rest = fields.filter((field) => field.name !== "content" && field.name !== "content_base64");
   const isText = value["content_base64"] === undefined;
+  const mayChange = useMay("admin");
+  const isHidden = !mayChange && isText && value["content"] === undefined;
   return (
     <>
       <SchemaForm fields={rest} state={state} />
       <div className="stack" style={{ gap: 4 }}>
         <span className="label">Content</span>
-        {isText ? (
+        {isHidden ? (
+          <p className="quiet">To read this file, you need the role operator for something that uses it.</p>
+        ) : isText ? (
           <LazyEditor
             label="Content"
             name={String(value["name"] ?? "")}

@@ -123,7 +123,7 @@ export const action: Hints = withRare(RARE, {
   },
   "command:env": {
     label: "Environment variables",
-    hint: "Every viewer can read what you type here, so take passwords from a secret.",
+    hint: "Only admins see these values. A secret is also hidden from them, and masked in the output.",
   },
   "command:ssh_profile": {
     label: "Log in with SSH profile",
@@ -195,7 +195,7 @@ export const action: Hints = withRare(RARE, {
   },
   "ansible:extra_vars": {
     label: "Extra variables with types",
-    hint: "As YAML or JSON. Numbers, lists, true and false keep their types. Every viewer can read them.",
+    hint: "As YAML or JSON. Numbers, lists, true and false keep their types.",
   },
   "ansible:vault_password":
     "Only for encrypted files and variables. Take the password from a secret. If empty, a person is asked for it.",

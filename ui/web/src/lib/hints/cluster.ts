@@ -34,7 +34,7 @@ export const cluster: Hints = {
   "follow.group": { hint: "Only the hosts of this group of the inventory. If empty, all.", isFor: OF_INVENTORY },
   "follow.keep_labels": {
     label: "Variables that become labels",
-    hint: "Every viewer can read labels. If empty, all variables that do not look like secrets.",
+    hint: "Only these variables become labels, which every viewer can read. Groups always do.",
     isFor: OF_INVENTORY,
   },
   "follow.interval": { label: "Read every", hint: "If empty, 1m.", isFor: OF_INVENTORY },
@@ -43,7 +43,7 @@ export const cluster: Hints = {
   "follow.username": { label: "Log in as", hint: "Only for basic authentication.", isFor: given("url") },
   "follow.password": { hint: "", isFor: given("username") },
   "follow.headers": {
-    hint: "Every viewer can read what you type here, so take keys from a secret.",
+    hint: "Only admins see these values.",
     isFor: given("url"),
   },
   "follow.ca": {
@@ -58,7 +58,7 @@ export const cluster: Hints = {
   },
   "follow.env": {
     label: "Environment variables",
-    hint: "Every viewer can read what you type here, so take tokens from a secret.",
+    hint: "Only admins see these values.",
     isFor: given("script"),
   },
   services: {

@@ -44,7 +44,7 @@ export const machineProfile: Hints = withRare(["start", "stop", "zones", "types"
   sudo: { label: "Run as root (sudo)", hint: "Only if the scripts run on a host." },
   env: {
     label: "Environment variables",
-    hint: "For the scripts. Every viewer can read what you type here, so take tokens from a secret.",
+    hint: "For the scripts. Only admins see these values.",
   },
   timeout: "Each script is stopped after this time, at most 1h. If empty, 5m.",
 });

@@ -6,7 +6,7 @@ const YES_OR_NO = { true: "yes", false: "no" };
 export const RIGHTS: Hints = {
   role: {
     label: "Role everywhere",
-    hint: "A viewer reads. An operator also runs commands. An admin also changes the configuration. This field may stay empty.",
+    hint: "A viewer reads. An operator also runs commands. An admin also changes the configuration. Give an agent “push”, and Grafana “query”. This field may stay empty.",
   },
   terminals: { hint: "Open terminals and replay them. By default, operators and admins may.", options: YES_OR_NO },
   secrets: { hint: "Set secrets and give them to scripts. By default, only admins may.", options: YES_OR_NO },

@@ -106,7 +106,7 @@ export const STEPS: Hints = {
   "steps.approve_role": {
     label: "Approved by",
     hint: "If empty, an operator or an admin.",
-    without: ["viewer"],
+    without: ["viewer", "push", "query"],
     isRare: true,
   },
   "steps.approve_within": {

@@ -28,6 +28,7 @@ const SEE_RELEASES: Fix = { text: "See releases", to: ({ cluster }) => `${cluste
 const FIXES: Record<string, Fix> = {
   "backups/": link("Make a backup plan", "/admin/backup-plans/+new"),
   "backups/backup": link("See backup plans", "/admin/backup-plans"),
+  "backups/keyring": link("Download a backup and its key", "/peers"),
   "backups/paused": "resume",
   "checks/log-missing": edit("counter"),
   "checks/remote-write": link("See counters", "/admin/counters"),

@@ -33,16 +33,23 @@ export interface Fleet {
   nodes: ReadonlyMap<string, { cluster: string; labels?: Labels }>;
 }
 
-const RANKS: Role[] = ["viewer", "operator", "admin"];
+/** The roles whose rights each role has. */
+const INCLUDED: Record<Role, Role[]> = {
+  push: ["push"],
+  query: ["query"],
+  viewer: ["query", "viewer"],
+  operator: ["push", "query", "viewer", "operator"],
+  admin: ["push", "query", "viewer", "operator", "admin"],
+};
 
 function gives({ role, terminals, secrets }: Grant, right: Right): boolean {
   switch (right) {
     case "terminals":
-      return terminals ?? role !== "viewer";
+      return terminals ?? INCLUDED[role].includes("operator");
     case "secrets":
       return secrets ?? role === "admin";
     default:
-      return RANKS.indexOf(role) >= RANKS.indexOf(right);
+      return INCLUDED[role].includes(right);
   }
 }
 

@@ -9,6 +9,7 @@ import { Trouble } from "../../components/parts";
 import { sizeNotes } from "../../components/scaling/sizeQuestion";
 import { plural } from "../../lib/graphs/value";
 import { Effects, Warnings } from "./Effects";
+import { NewToken } from "./kinds/NewToken";
 
 type Answer = Schemas["ApplyAnswer"];
 
@@ -28,12 +29,14 @@ async function planOf(text: string) {
 export function ApplyButton() {
   const [open, setOpen] = useState(false);
   const [text, setText] = useState("");
+  const [tokens, setTokens] = useState<Answer["changes"]>([]);
   const look = useMutation({ mutationFn: planOf, gcTime: 0 });
   const plan = look.data;
   const save = useMutation({
     mutationFn: () => apply(text),
     onSuccess: ({ changes }) => {
       say(`${plural(changes.filter((one) => one.effect !== "unchanged").length, "change")} applied.`);
+      setTokens(changes.filter((one) => one.token));
       setOpen(false);
       look.reset();
       setText("");
@@ -43,6 +46,7 @@ export function ApplyButton() {
   return (
     <>
       <Button onClick={() => setOpen(true)}>Apply YAML</Button>
+      <NewToken document={tokens[0]} onClose={() => setTokens(tokens.slice(1))} />
       <Unsaved dirty={text.trim() !== ""} />
       <Modal opened={open} onClose={() => setOpen(false)} title="Apply documents, all of them or none" size="xl">
         <div className="stack">

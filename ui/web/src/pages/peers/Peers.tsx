@@ -6,11 +6,10 @@ import { useMay } from "../../api/rights";
 import { BuiltIn } from "../../components/dashboard/BuiltIn";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
-import { Icon } from "../../components/Icon";
 import { Head, Loaded, Section } from "../../components/parts";
 import { TaskTable } from "../../components/runs/TaskTable";
 import { Table } from "../../components/Table";
-import { BASE_PATH } from "../../lib/plane/basePath";
+import { BackupButton } from "./BackupButton";
 import { ACTIONS, COLUMNS } from "./columns";
 import { Disturbances } from "./Disturbances";
 import { JoinButton } from "./JoinButton";
@@ -34,14 +33,7 @@ export function Peers() {
             </Button>
             {mayChange && (
               <>
-                <Button
-                  component="a"
-                  href={`${BASE_PATH}/api/v1/backup`}
-                  download="rscaler.backup"
-                  leftSection={<Icon name="download" size={14} />}
-                >
-                  Download a backup
-                </Button>
+                <BackupButton />
                 <JoinButton leader={leader?.peer} />
               </>
             )}

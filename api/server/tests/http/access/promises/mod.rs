@@ -2,6 +2,8 @@
 
 mod audit;
 mod changes;
+mod masks;
+mod roles;
 mod runs;
 mod secrets;
 mod terminals;

@@ -1,4 +1,5 @@
 import { useMutation } from "@tanstack/react-query";
+import { useRef } from "react";
 import { useNavigate } from "react-router";
 import { ApiError, send } from "../../../api/client";
 import { type Document, KINDS, type Kind, writable } from "../../../api/kinds";
@@ -23,12 +24,20 @@ const WITH_PAGE = new Set<Kind>(["trigger", "schedule", "action", "job"]);
 export function useSave({ kind, name, saved }: Edited, edit: Edit, onSaved: (stored: Value) => void, task: Task = {}) {
   const navigate = useNavigate();
   const path = `/api/v1/${KINDS[kind].path}`;
+  const created = useRef<Promise<Document>>(undefined);
+  // The second click of a double click gets the first answer, which may be the only one with the text of a token.
+  const create = (body: Value) => {
+    const answer = created.current ?? send<Document>("POST", path, body);
+    created.current = kind === "token" ? answer : undefined;
+    return answer;
+  };
   return useMutation({
     mutationFn: (body: Value) =>
       saved
         ? send<Document>("PUT", `${path}/${encodeURIComponent(name)}`, body, { "if-match": `"${edit.version}"` })
-        : send<Document>("POST", path, body),
+        : create(body),
     onError: (error) => {
+      created.current = undefined;
       // Somebody else has saved it: their version is read, to show what differs.
       if (error instanceof ApiError && error.status === 412) {
         void client.invalidateQueries({ queryKey: [kind, "one", name] });

@@ -5,13 +5,20 @@ import { say } from "../../../app/toast";
 import { DONE } from "../../../components/editor/Unsaved";
 
 /** Shows a token that has just been created, the only time that this is possible. */
-export function NewToken({ document }: { document: Document | undefined }) {
+export function NewToken({
+  document,
+  onClose,
+}: {
+  document: (Pick<Document, "name"> & { token?: unknown }) | undefined;
+  /** By default, closing leads to the list of tokens. */
+  onClose?: () => void;
+}) {
   const navigate = useNavigate();
-  const token = String(document?.["token"] ?? "");
+  const token = String(document?.token ?? "");
   return (
     <Modal
       opened={token !== ""}
-      onClose={() => void navigate("/admin/tokens", DONE)}
+      onClose={onClose ?? (() => void navigate("/admin/tokens", DONE))}
       // Only its button closes it: the token would be lost by accident.
       closeOnClickOutside={false}
       closeOnEscape={false}
