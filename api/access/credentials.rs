@@ -1,6 +1,6 @@
 //! Decides who sees values that may be credentials, and the content of files and projects.
 
-use rscaler_model::{Action, ActionKind, Cause, Kind, Name, Object, ObjectContent, References, Run, RunStep};
+use rscaler_model::{Action, Cause, Kind, Name, Object, ObjectContent, References, Run, RunStep};
 use rscaler_state::State;
 use rscaler_types::{Problem, ResourceRef};
 
@@ -85,11 +85,12 @@ impl Caller {
     /// Checks the files that a saved action puts on its hosts as data, where their operators can read them. An admin has approved its
     /// scripts by saving it.
     pub(crate) fn may_get_files(&self, state: &State, action: &Action) -> Result<(), Problem> {
-        if !matches!(action.kind, ActionKind::Copy(_) | ActionKind::Command(_)) {
+        // Fabric and Ansible run on a peer, but Puppet sends its whole project to each host.
+        if !["copy", "command", "puppet"].contains(&action.kind.as_str()) {
             return Ok(());
         }
         let mut files = contents_of(action);
-        files.retain(|(_, pointer)| !["/script", "/health"].contains(&pointer.as_str()));
+        files.retain(|(_, pointer)| !["/script", "/health", "/manifest"].contains(&pointer.as_str()));
         files.iter().try_for_each(|((kind, name), _)| self.need_content(state, *kind, name))
     }
 

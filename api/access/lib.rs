@@ -244,6 +244,13 @@ impl Caller {
         if self.has(right) {
             return Ok(());
         }
+        // The same refusal is given whether or not another job exists.
+        if let ResourceRef::Object(Kind::Job, job) = about
+            && !self.sees_shared()
+            && self.grants.iter().all(|grant| !grant.jobs.contains(job))
+        {
+            return Err(self.lacks(right, " for another job"));
+        }
         let places = places::of(state, about).ok_or_else(|| not_found(about))?;
         if self.has_in_every(right, &places) {
             Ok(())

@@ -119,13 +119,15 @@ impl Plane {
         plane
     }
 
-    /// Starts a control plane of one peer from a backup of another one. Its tokens stay valid.
+    /// Starts a control plane of one peer from a backup of another one, and resumes it. Its tokens stay valid.
     pub async fn restore(from: &Plane, file: &Path) -> Plane {
-        Plane::restore_with(from, file, &[]).await
+        let plane = Plane::restore_paused(from, file).await;
+        plane.cli_ok(&["resume"]);
+        plane
     }
 
-    /// The same with further arguments for `rscaler restore`.
-    pub async fn restore_with(from: &Plane, file: &Path, arguments: &[&str]) -> Plane {
+    /// The same, but the control plane stays paused.
+    pub async fn restore_paused(from: &Plane, file: &Path) -> Plane {
         let mut plane = Plane::empty();
         plane.token.clone_from(&from.token);
         let mut peer = plane.new_peer();
@@ -138,7 +140,6 @@ impl Plane {
             .arg("--keyring")
             .arg(keyring)
             .args(["--api", &peer.api, "--peer", &peer.peer_addr, "--name", &peer.name])
-            .args(arguments)
             .output()
             .unwrap();
         assert!(restored.status.success(), "{}", String::from_utf8_lossy(&restored.stderr));

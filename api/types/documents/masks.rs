@@ -10,7 +10,7 @@ pub const MASK: &str = "***";
 /// The fields that map names to values, all of which may be credentials.
 const MAPS: [&str; 5] = ["env", "headers", "variables", "extra_vars", "facts"];
 /// The fields that may have a URL.
-const URLS: [&str; 4] = ["url", "endpoint_url", "git", "instance"];
+const URLS: [&str; 4] = ["url", "endpoint_url", "repository", "instance"];
 /// The fields whose keys a user chooses, so that they mean nothing here.
 const FREE_KEYS: [&str; 4] = ["labels", "annotations", "tags", "with"];
 
@@ -91,7 +91,7 @@ fn visit_fields(
                     each(&format!("{pointer}/{key}/{name}"), entry, Part::Whole);
                 }
             }
-            Value::String(_) if is_map || key == "stdin" => {
+            Value::String(_) if is_map || key == "stdin" || is_webhook && key == "body" => {
                 each(&format!("{pointer}/{key}"), value, Part::Whole)
             }
             Value::String(_) if URLS.contains(&key) => {

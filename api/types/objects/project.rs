@@ -71,6 +71,10 @@ impl Document for Project {
             return Err(vec![FieldError::new(field, "this goes with `repository`")]);
         }
         let sync = sync.unwrap_or(SyncPolicy::OnRequest).into();
+        if repository.as_ref().is_some_and(|url| url.starts_with("http") && url.contains('?')) {
+            let detail = "git can't use a URL with a query. If that is a token, store it as a secret, and name it in `secret`";
+            return Err(vec![FieldError::new("/repository", detail)]);
+        }
         let git = repository.map(|repository| rscaler_model::GitSource {
             repository,
             reference,

@@ -355,14 +355,17 @@ fn start_command(args: &RestoreArgs) -> String {
     format!("rscaler server --data-dir {}{}", args.data_dir.display(), flags.collect::<String>())
 }
 
-pub(crate) async fn resume(at: &Where, yes: bool) -> Done {
+pub(crate) async fn resume(at: &Where, yes: bool, dry_run: bool) -> Done {
     let client = connection::open(at)?;
-    if !client.backup_status().await?.paused {
+    if !dry_run && !client.backup_status().await?.paused {
         return resume_clusters(&client).await;
     }
     let starts = client.resume_plan().await?.starts;
     for line in &starts {
         rscaler_cli::output::print_line(line)?;
+    }
+    if dry_run {
+        return Ok(());
     }
     // A script has decided already, but a person has only now seen the list.
     let is_asked = !starts.is_empty() && std::io::stdin().is_terminal();

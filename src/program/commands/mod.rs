@@ -86,6 +86,9 @@ enum Command {
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
+        /// Only list what would start
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Continue after losing most peers, or with a damaged log
     Recover(recover::RecoverArgs),
@@ -295,7 +298,7 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Demo(args) => run_demo(args, format).await,
         Command::Restore(args) => backup::restore(args).await,
         Command::RecoveryKey(command) => recovery_key::run(&at, format, command).await,
-        Command::Resume { yes } => backup::resume(&at, yes).await,
+        Command::Resume { yes, dry_run } => backup::resume(&at, yes, dry_run).await,
         Command::Recover(args) => recover::recover(format, args).await,
         Command::Completions { shell } => output::print_line(&complete::script(shell)?),
         Command::AdminToken(args) => admin_token::run(args).await,

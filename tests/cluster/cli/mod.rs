@@ -9,6 +9,7 @@ pub(super) mod grammar;
 pub(super) mod import;
 pub(super) mod import_hosts;
 mod retry;
+mod trust;
 
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;

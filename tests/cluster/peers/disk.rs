@@ -38,6 +38,11 @@ impl SmallDisk {
         Some(disk)
     }
 
+    fn resize(&self, size: &str) {
+        let options = format!("remount,size={size}");
+        assert!(Command::new("mount").args(["-o", &options]).arg(&self.at).status().unwrap().success());
+    }
+
     fn filler(&self) -> PathBuf {
         self.at.join("filler")
     }
@@ -299,4 +304,27 @@ async fn a_disk_that_samples_have_filled_is_emptied_by_a_lower_limit() {
     .await;
     plane.cli_ok(&["delete", "counter", "noise", "--yes"]);
     assert_eq!(plane.post("clusters", json!({"name": "db"})).await.unwrap_err().0, 503);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_default_limit_of_samples_rises_with_the_disk() {
+    let mut plane = Plane::unstarted(1);
+    std::fs::create_dir_all(&plane.peers[0].data).unwrap();
+    let Some(disk) = SmallDisk::in_place_of(&plane.peers[0].data) else { return };
+    plane.peers[0].spawn(&["--bootstrap"]);
+    plane.ready(0).await;
+    plane.token = plane.peers[0].admin_token().unwrap();
+    let limit_in_mib = || async {
+        let settings = plane.get("settings").await.unwrap();
+        let text = settings["keep_bytes"].as_str().unwrap();
+        text.trim_end_matches("MiB").trim().parse::<u64>().unwrap()
+    };
+    assert!(limit_in_mib().await <= 48);
+    disk.resize("1g");
+    until("the limit to rise", Duration::from_secs(120), || async {
+        let limit = limit_in_mib().await;
+        if (200..=256).contains(&limit) { Ok(()) } else { Err(limit) }
+    })
+    .await;
 }

@@ -189,3 +189,21 @@ async fn a_wiped_peer_that_has_bootstrapped_again_is_named() {
     plane.peers[2].spawn(&["--bootstrap"]);
     until_reported(&plane, "peers", "failed", "another control plane").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_token_that_pushes_is_named_while_it_can_run_commands() {
+    let mut plane = Plane::start(1).await;
+    plane.apply(
+        "[{kind: cluster, name: web}, {kind: node, name: web01, cluster: web, hostname: 127.0.0.1},
+          {kind: counter, name: queue, type: push, clusters: [web]}]",
+    );
+    let agent = plane.cli_ok(&["tokens", "create", "agent", "--role", "operator"]);
+    let admin = std::mem::replace(&mut plane.token, agent.trim().to_string());
+    plane.post("samples", json!({"samples": [{"counter": "queue", "node": "web01", "v": 1}]})).await.unwrap();
+    plane.token = admin;
+    until_reported(&plane, "tokens", "warning", "token `agent` pushes samples").await;
+
+    plane.send(reqwest::Method::PATCH, "tokens/agent", Some(json!({"role": "push"}))).await.unwrap();
+    assert!(!doctor(&plane).has("tokens", "warning", "agent"));
+}

@@ -1,4 +1,4 @@
-//! A copy that is restored paused contacts nothing until it is resumed.
+//! A restored copy contacts nothing by itself until it is resumed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -61,7 +61,7 @@ async fn a_paused_copy_contacts_nothing_until_it_is_resumed() {
     plane.cli_ok(&["backup", file.to_str().unwrap()]);
     plane.peers[0].kill();
 
-    let mut copy = Plane::restore_with(&plane, &file, &["--paused"]).await;
+    let mut copy = Plane::restore_paused(&plane, &file).await;
     let before = all.each_ref().map(Counted::count);
     // The pause outlasts a restart, and holds for a peer that joins.
     copy.peers[0].kill();
@@ -69,15 +69,9 @@ async fn a_paused_copy_contacts_nothing_until_it_is_resumed() {
     copy.ready(0).await;
     copy.join().await;
     copy.voters(2).await;
-    for arguments in [
-        &["run", "--node", "web01", "--", "true"][..],
-        &["test-connection", "web01"],
-        &["ec2", "check", "aws"],
-    ] {
-        let refused = String::from_utf8(copy.cli(arguments).stderr).unwrap();
-        assert!(refused.contains("rscaler resume"), "{arguments:?}: {refused}");
-    }
-    assert!(copy.cli_ok(&["status"]).contains("restored paused"));
+    let listed = copy.cli_ok(&["resume", "--dry-run"]);
+    assert!(listed.contains("often") && listed.contains("s3"), "{listed}");
+    assert!(copy.cli_ok(&["status"]).contains("paused after a restore"));
     copy.post("clusters", json!({"name": "more"})).await.unwrap();
     // By now, each would have been due several times.
     let clock = || async {
@@ -90,9 +84,44 @@ async fn a_paused_copy_contacts_nothing_until_it_is_resumed() {
     assert_eq!(all.each_ref().map(Counted::count), before);
     assert_eq!(copy.get("runs?state=running").await.unwrap()["items"], json!([]));
 
-    copy.cli_ok(&["resume"]);
+    // What people ask for happens.
+    copy.cli(&["test-connection", "web01"]);
     copy.cli(&["ec2", "check", "aws"]);
-    for (position, counted) in all.iter().enumerate() {
-        eventually(&format!("contact {position}"), WAIT_TIMEOUT, || counted.count() > before[position]).await;
+    let asked = all.each_ref().map(Counted::count);
+    assert_eq!([0, 1, 2, 3].map(|position| asked[position] > before[position]), [true, false, true, false]);
+
+    copy.cli_ok(&["resume"]);
+    for position in [0, 1, 3] {
+        eventually(&format!("contact {position}"), WAIT_TIMEOUT, || all[position].count() > asked[position])
+            .await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_recovered_control_plane_alerts_and_names_the_repairs_that_it_has_left_out() {
+    let receiver = Counted::start().await;
+    let mut plane = Plane::start(1).await;
+    plane.apply(&format!(
+        "
+- {{kind: cluster, name: web}}
+- {{kind: node, name: web01, cluster: web, hostname: 127.0.0.1}}
+- {{kind: counter, name: queue, type: push, clusters: [web]}}
+- {{kind: action, name: flush, type: webhook, url: 'http://127.0.0.1:{}/'}}
+- {{kind: trigger, name: long-queue, cluster: web, when: [{{counter: queue, op: '>', threshold: 5}}], steps: [{{action: flush}}]}}
+",
+        receiver.port
+    ));
+    plane.peers[0].stop();
+    plane.cli_ok(&["recover", "--yes", "--data-dir", plane.peers[0].data.to_str().unwrap()]);
+    plane.peers[0].restart();
+    plane.ready(0).await;
+    until("the trigger to fire", WAIT_TIMEOUT, || async {
+        let sample = json!({"counter": "queue", "node": "web01", "v": 9});
+        plane.post("samples", json!({"samples": [sample]})).await.unwrap();
+        let listed = plane.cli_ok(&["resume", "--dry-run"]);
+        if listed.contains("`rscaler triggers run`: long-queue") { Ok(()) } else { Err(listed) }
+    })
+    .await;
+    assert_eq!(receiver.count(), 0);
 }

@@ -70,7 +70,7 @@ async fn a_backup_without_a_majority_and_its_keyring_are_enough_to_get_in() {
     let whole = verify(&backup.stdout, &["--keyring", plane.peers[0].data.join("keyring").to_str().unwrap()]);
     assert!(whole.status.success(), "{}", stderr(&whole));
 
-    let mut restored = Plane::restore(&plane, &file).await;
+    let mut restored = Plane::restore_paused(&plane, &file).await;
     eventually("a new admin token", STARTING, || restored.peers[0].admin_token().is_some()).await;
     restored.token = restored.peers[0].admin_token().unwrap();
     assert_ne!(restored.token, plane.token);

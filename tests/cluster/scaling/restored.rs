@@ -53,7 +53,7 @@ async fn a_release_outlasts_an_undo_and_machines_are_reclaimed_after_a_restore()
     settled(&original, &["web-1", "web-2"]).await;
     original.peers[0].kill();
 
-    let plane = Plane::restore_with(&original, &file, &["--paused"]).await;
+    let plane = Plane::restore_paused(&original, &file).await;
     assert!(run_cli(&plane, "scale explain web").1.contains("sends no list"));
     for (line, works) in
         [("resume", true), ("scale replace web", false), ("scale replace web --host web-1", false)]

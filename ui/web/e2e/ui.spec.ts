@@ -321,12 +321,14 @@ test("after a restore, Fleet asks before it resumes the control plane", async ({
   let isPaused = true;
   await page.route("**/api/v1/troubles*", (route) => route.fulfill({ json: { items: isPaused ? [paused] : [] } }));
   await page.route("**/api/v1/resume", (route) => {
+    if (route.request().method() === "GET") return route.fulfill({ json: { starts: ["schedules run: nightly"] } });
     isPaused = false;
     return route.fulfill({ status: 204 });
   });
   await logIn(page, "ada");
   await page.getByRole("button", { name: "Resume…" }).click();
   await expect(page.getByRole("dialog")).toContainText("Stop the original first");
+  await expect(page.getByRole("dialog")).toContainText("nightly");
   expect(isPaused).toBe(true);
   await page.getByRole("button", { name: "Resume", exact: true }).click();
   await expect(page.getByText("it is paused")).toBeHidden();

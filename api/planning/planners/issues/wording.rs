@@ -480,7 +480,9 @@ pub fn advice(issue: &Issue) -> String {
         Cause::Paused => "if it is to replace the original, stop that, and run `rscaler resume`".into(),
         Cause::PausedAfterRecovery => "repeat the changes that were lost, and run `rscaler resume`".into(),
         Cause::KeyNotSaved => {
-            "get it with `rscaler recovery-key create`, save it, and run `rscaler recovery-key confirm`".into()
+            "get it with `rscaler recovery-key create`, save it, and run `rscaler recovery-key confirm`. \
+             A copy of a peer's file `keyring` serves as well: confirm it with `rscaler backup --confirm-keyring COPY`"
+                .into()
         }
         Cause::SamplesFill => {
             "enlarge the disks, shorten the retention, or choose a limit: `rscaler settings set keep_bytes=SIZE`".into()

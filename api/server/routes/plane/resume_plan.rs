@@ -25,6 +25,13 @@ pub(super) fn of(state: &State) -> Vec<String> {
     }
     let mut lines =
         Vec::from_iter(groups.iter().map(|(work, names)| format!("{work}: {}", name_list(names, NAMED_MAX))));
+    let missed = missed_repairs(state);
+    if !missed.is_empty() {
+        let names = name_list(&missed, NAMED_MAX);
+        lines.push(format!(
+            "triggers that have fired already run their steps only by `rscaler triggers run`: {names}"
+        ));
+    }
     let is_waiting = |run: &rscaler_model::Run| {
         run.state == RunState::Running && !matches!(run.cause, Cause::Notification(_))
     };
@@ -39,6 +46,15 @@ pub(super) fn of(state: &State) -> Vec<String> {
         ));
     }
     lines
+}
+
+/// The triggers that still fire, and whose steps did not start.
+fn missed_repairs(state: &State) -> Vec<Name> {
+    let has_missed = |name: &&Name| {
+        let alarms = state.trigger_summary(name).map(|report| report.alarms).unwrap_or_default();
+        alarms.iter().any(|report| report.alarm.raised && report.alarm.refused.is_some())
+    };
+    state.objects_of(Kind::Trigger).map(|(name, _)| name).filter(has_missed).cloned().collect()
 }
 
 fn work_of(state: &State, name: &Name, spec: &Spec) -> Vec<&'static str> {

@@ -49,10 +49,14 @@ fn warnings_of_change<'a>(future: &Future<'a>, metrics: &MetricCheck<'a>, change
         _ => None,
     };
     let of_servers = before.and_then(Spec::get).zip(after.and_then(Spec::get)).and_then(dropped_servers);
+    let clusters = before.and_then(Spec::get).zip(after.and_then(Spec::get));
+    let of_labels =
+        clusters.and_then(|(before, after)| super::new_defaults::dropped_labels(state, before, after));
     let of_deleted_user = (kind == Kind::User && after.is_none()).then(|| super::token::left_by(state, name));
     let all = [
         of_edit,
         of_deleted_user.flatten(),
+        of_labels,
         of_servers,
         of_deleted_job,
         guess,

@@ -134,6 +134,23 @@ fn creators(state: &State) -> BTreeMap<Name, String> {
     creators
 }
 
+/// Warns if an edit of `keep_labels` takes labels from the hosts that selectors, grants or routes use.
+pub(super) fn dropped_labels(state: &State, before: &Cluster, after: &Cluster) -> Option<String> {
+    let (before, after) = before.inventory.as_ref().zip(after.inventory.as_ref())?;
+    let mut dropped = before.keep_labels.clone();
+    dropped.retain(|label| !after.keep_labels.contains(label));
+    if !dropped.is_empty() {
+        let selected = Uses::of(state).selected;
+        dropped.retain(|label| selected.contains(label));
+    }
+    (!dropped.is_empty()).then(|| {
+        format!(
+            "its hosts lose labels by which they are selected: add them to `follow.keep_labels`: {}",
+            dropped.join(", ")
+        )
+    })
+}
+
 /// What the selectors, grants, routes and queries of the configuration mention.
 #[derive(Default)]
 struct Uses {

@@ -41,6 +41,10 @@ enum Irreversible {
     ChangedLater { kind: Kind, name: Name },
     #[error("deleting it could not be undone; use `rscaler delete`")]
     DeletionWouldBeFinal,
+    #[error(
+        "a secret is deleted only by `rscaler delete secret {0}`. `rscaler history secret {0}` lists the versions that `undo --to` can bring back"
+    )]
+    NewSecret(Name),
     #[error("access that was changed or revoked is never brought back")]
     GrantsAccess,
 }
@@ -284,6 +288,7 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
             let expect = Expect::Version(created.meta.version);
             Ok(Reversed { change: Change::Delete { kind, name: name.clone(), expect }, uid: None })
         }
+        (None, _) if kind == Kind::Secret => Err(Irreversible::NewSecret(name.clone())),
         (None, _) => Err(Irreversible::DeletionWouldBeFinal),
     }
 }

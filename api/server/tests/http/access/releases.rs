@@ -81,6 +81,10 @@ async fn a_rollback_past_the_release_of_another_job_warns() {
         let answer = fixture.send_as(&ci, reqwest::Method::POST, path, json!({"to": number})).await.text();
         assert!(answer.contains(words) && !answer.contains("`patch`"), "{answer}");
     }
+    let refusal = async |job| {
+        fixture.send_as(&ci, reqwest::Method::POST, &format!("jobs/{job}/run"), json!({})).await.json()
+    };
+    assert_eq!(refusal("patch").await["detail"], refusal("nothing").await["detail"]);
 }
 
 #[tokio::test]

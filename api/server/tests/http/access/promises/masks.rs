@@ -20,6 +20,8 @@ const DOCUMENTS: &str = r#"
 - {kind: file, name: shop, content: marked-file-{edition}}
 - {kind: file, name: db, content: marked-foreign-{edition}}
 - {kind: action, name: hook, type: webhook, url: "http://127.0.0.1:1/marked-path-{edition}", headers: {X-Key: marked-header-{edition}}}
+- {kind: action, name: pager, type: webhook, url: "http://127.0.0.1:1/", body: '{"key": "marked-body-{edition}"}'}
+- {kind: action, name: configure-db, type: puppet, manifest: "notify { a: }", hiera: db}
 - {kind: action, name: shop, type: command, script: "true", env: {KEY: marked-env-{edition}}, stdin: marked-stdin-{edition}}
 - {kind: action, name: put, type: copy, file: shop, to: /etc/shop}
 - {kind: action, name: put-db, type: copy, file: db, to: /etc/db}
@@ -38,7 +40,7 @@ const DOCUMENTS: &str = r#"
     - {action: put, target: cluster}
     - {action: hook}
 "#;
-const ALL: &str = "env file foreign header inventory path probe query stdin step store typed variable";
+const ALL: &str = "body env file foreign header inventory path probe query stdin step store typed variable";
 
 async fn shop() -> Fixture {
     let fixture = start().await;
@@ -135,6 +137,7 @@ async fn a_team_can_not_fetch_another_teams_file_through_its_own_hosts() {
         vec![
             ("POST nodes/shop/run", json!({"action": "put-db"}), status[0]),
             ("POST nodes/shop/run", json!({"command": "cat", "stdin": {"file": "db"}}), status[1]),
+            ("POST nodes/shop/run", json!({"action": "configure-db"}), status[0]),
             ("PUT jobs/borrow", job, status[2]),
         ]
     };
