@@ -93,7 +93,7 @@ async fn promql_reads_rollups_once_the_samples_are_gone() {
     };
     until("the samples to be gone", TIMEOUT, || async {
         // Rollups wait for a checkpoint, which an idle peer seldom makes by itself.
-        plane.cli_command(&["backup", "-"]).output().unwrap();
+        plane.cli_command(&["backup", "-"]).current_dir(plane.path("")).output().unwrap();
         let answer = ask("noise[9h]").await;
         if answer["data"]["result"] == json!([]) && answer["warnings"].is_array() {
             Ok(())

@@ -106,7 +106,7 @@ async fn a_backup_and_a_data_directory_hold_nothing_that_opens_anything_without_
     assert_eq!(plane.peers[0].stop(), Some(0));
     for (what, bytes) in [("backup", read_all(&file)), ("data directory", read_all(&plane.peers[0].data))] {
         let holds = |text: &[u8]| bytes.windows(text.len()).any(|window| window == text);
-        assert!(holds(b"readable"), "the {what} can be searched");
+        assert_eq!(holds(b"readable"), what != "backup", "only the data directory can be searched");
         for secret in &secrets {
             assert!(!holds(secret), "the {what} holds {}", String::from_utf8_lossy(secret));
         }

@@ -14,6 +14,15 @@ use rscaler_test_support::wait::{eventually, until};
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Starts peers, and deletes their default plan after its first backup.
+async fn without_plan(peers: usize) -> Plane {
+    let plane = Plane::start(peers).await;
+    let made = backup_after(&plane, &Value::Null).await;
+    plane.cli_ok(&["delete", "backup-plan", "daily", "--yes"]);
+    std::fs::remove_file(made["location"].as_str().unwrap()).unwrap();
+    plane
+}
+
 /// Waits until the state of the first plan is as wanted.
 async fn plan(plane: &Plane, what: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
     until(what, WAIT_TIMEOUT, || async {
@@ -58,8 +67,7 @@ fn files(directory: &Path) -> BTreeSet<String> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs moto"]
 async fn one_peer_makes_each_backup_and_another_goes_on_if_it_dies() {
-    let mut plane = Plane::start(3).await;
-    assert!(findings(&plane).starts_with("warning: no backup is known"));
+    let mut plane = without_plan(3).await;
     plane.apply("{kind: cluster, name: web}\n---\n{kind: backup-plan, name: often, every: 3s, keep: 100}");
     let first = backup_after(&plane, &Value::Null).await;
     let second = backup_after(&plane, &first).await;
@@ -82,7 +90,11 @@ async fn one_peer_makes_each_backup_and_another_goes_on_if_it_dies() {
 
     plane.peers[leader].restart();
     plane.ready(leader).await;
-    assert!(findings(&plane).starts_with("warning: a backup can't be restored without a recovery key"));
+    assert!(findings(&plane).starts_with("warning: nobody has saved the recovery key"));
+    assert!(!plane.cli_ok(&["status"]).contains("/backups/often-"));
+    let saved = plane.path("saved");
+    std::fs::copy(plane.peers[0].data.join("keyring"), &saved).unwrap();
+    plane.cli_ok(&["backup", "--confirm-keyring", saved.to_str().unwrap()]);
     assert!(plane.cli_ok(&["status"]).contains("/backups/often-"));
     let metrics =
         http_client().build().unwrap().get(plane.peers[0].url() + "/metrics").bearer_auth(&plane.token);
@@ -94,7 +106,7 @@ async fn one_peer_makes_each_backup_and_another_goes_on_if_it_dies() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs moto"]
 async fn backups_go_to_a_bucket_and_a_failure_is_reported() {
-    let plane = Plane::start(1).await;
+    let plane = without_plan(1).await;
     let moto = Moto::start();
     // So that the backup has more than one part.
     let mut noise = vec![0; 450_000];
@@ -142,7 +154,7 @@ async fn backups_go_to_a_bucket_and_a_failure_is_reported() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_backup_keeps_its_expiry_when_its_plan_is_made_anew() {
-    let plane = Plane::start(1).await;
+    let plane = without_plan(1).await;
     plane.apply("{kind: backup-plan, name: local, every: 1d, keep: 3}");
     let daily = backup_after(&plane, &Value::Null).await;
     plane.apply("{kind: backup-plan, name: local, every: 1s, keep: 1}");
@@ -172,7 +184,7 @@ impl Drop for Server {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs rclone"]
 async fn rclone_takes_backups_and_the_recovery_key_opens_them_there() {
-    let plane = Plane::start(1).await;
+    let plane = without_plan(1).await;
     let bucket = plane.path("served/safe");
     std::fs::create_dir_all(&bucket).unwrap();
     let address = free_address();
@@ -209,12 +221,12 @@ async fn rclone_takes_backups_and_the_recovery_key_opens_them_there() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs moto"]
 async fn doctor_reports_when_the_saved_keyring_no_longer_opens_backups() {
-    let plane = Plane::start(1).await;
+    let plane = without_plan(1).await;
     let saved = plane.path("saved");
     let save = || std::fs::copy(plane.peers[0].data.join("keyring"), &saved).unwrap();
     let full = std::fs::File::create("/dev/full").unwrap();
     assert!(!plane.cli_command(&["backup", "-"]).stdout(full).output().unwrap().status.success());
-    assert!(findings(&plane).starts_with("warning: no backup is known"));
+    assert_eq!(plane.get("backups").await.unwrap()["last"], Value::Null);
     let confirm = || plane.cli(&["backup", "--confirm-keyring", saved.to_str().unwrap()]);
     plane.cli_ok(&["backup", plane.path("by-hand").to_str().unwrap()]);
     save();
@@ -232,7 +244,7 @@ async fn doctor_reports_when_the_saved_keyring_no_longer_opens_backups() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs moto"]
 async fn a_bucket_that_never_answers_holds_up_no_other_plan() {
-    let plane = Plane::start(1).await;
+    let plane = without_plan(1).await;
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let document = json!({
         "kind": "backup-plan", "name": "silent", "every": "1d", "bucket": "safe",

@@ -256,7 +256,7 @@ async fn the_shared_secret_is_on_no_disk_and_a_backup_has_no_unencrypted_key() {
     // The keyring has only one key, which fills its last 32 bytes. The key of the certificate authority is derived from it.
     let keyring = fs::read(plane.peers[0].data.join("keyring")).unwrap();
     let backup = fs::read(&backup).unwrap();
-    for (bytes, is_in_backup) in [(&b"readable"[..], true), (&keyring[keyring.len() - 32..], false)] {
-        assert_eq!(backup.windows(bytes.len()).any(|window| window == bytes), is_in_backup);
+    for bytes in [&b"readable"[..], &keyring[keyring.len() - 32..]] {
+        assert!(!backup.windows(bytes.len()).any(|window| window == bytes));
     }
 }

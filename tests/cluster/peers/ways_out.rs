@@ -53,7 +53,7 @@ async fn a_backup_without_a_majority_and_its_keyring_are_enough_to_get_in() {
     plane.apply("{kind: cluster, name: web}\n---\n{kind: secret, name: key, value: hush}");
     plane.get("clusters/web?consistency=linearizable").await.unwrap();
     plane.peers[1].kill();
-    let backup = plane.cli(&["backup", "--stale", "-"]);
+    let backup = plane.cli_command(&["backup", "--stale", "-"]).current_dir(plane.path("")).output().unwrap();
     assert!(backup.status.success(), "{}", stderr(&backup));
     let file = plane.path("backup");
     let verify = |bytes: &[u8], more: &[&str]| {

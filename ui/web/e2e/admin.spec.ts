@@ -271,13 +271,24 @@ test("an action asks for its parameters, and the step of a schedule waits for ap
   await expect(page.getByText("approved by ada")).toBeVisible();
 });
 
-test("a backup is saved as a file", async ({ page }) => {
+test("a backup is saved as a file, and its key too until a person has saved that", async ({ page }) => {
   await logIn(page, "ada", 0, "/peers");
-  const saved = page.waitForEvent("download");
-  await page.getByRole("link", { name: "Backup" }).click();
-  const file = await saved;
-  expect(file.suggestedFilename()).toBe("rscaler.backup");
-  expect(readFileSync(await file.path()).length).toBeGreaterThan(1000);
+  const files = new Map<string, Promise<string>>();
+  page.on("download", (file) => files.set(file.suggestedFilename(), file.path()));
+  const content = async (name: string) => readFileSync(await (files.get(name) ?? ""));
+  await page.getByRole("button", { name: "Download a backup" }).click();
+  await expect.poll(() => [...files.keys()].sort()).toEqual(["rscaler.backup", "rscaler.backup.recovery-key"]);
+  expect((await content("rscaler.backup")).length).toBeGreaterThan(1000);
+  const key = (await content("rscaler.backup.recovery-key")).toString().trim();
+  await expect(page.getByRole("dialog")).toContainText(key);
+  await shot(page, "recovery-key");
+  await page.getByRole("button", { name: "I have saved it" }).click();
+  await expect(page.getByRole("dialog")).toBeHidden();
+
+  files.clear();
+  await page.getByRole("button", { name: "Download a backup" }).click();
+  await expect(page.getByText("The backup is downloaded")).toBeVisible();
+  await expect.poll(() => [...files.keys()]).toEqual(["rscaler.backup"]);
 });
 
 test("who is logged out by an admin is told so", async ({ page, browser, complaints }) => {

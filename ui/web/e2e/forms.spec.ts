@@ -181,13 +181,16 @@ test("three clicks show last month's availability, and the address keeps it", as
   await expect(page.getByRole("table", { name: "Hosts" })).toContainText("added later");
 });
 
-test("Fleet leads to a backup plan, and tells of its backups and failures", async ({ page }) => {
+test("Fleet leads to the recovery key, and tells of backups and their failures", async ({ page }) => {
   await logIn(page, "ada");
-  await page.getByText(/pieces? of advice/).click();
-  await expect(page.locator(".advice")).not.toContainText("rscaler apply");
-  await shot(page, "advice");
-  await page.getByRole("link", { name: "Make a backup plan" }).click();
-  await field(page, "/name").fill("daily");
+  await expect(page.locator("p", { hasText: "Last good backup" })).toContainText("none");
+  await shot(page, "unsaved-key");
+  await page.getByRole("link", { name: "Download a backup and its key" }).click();
+  await page.getByRole("button", { name: "Download a backup" }).click();
+  await page.getByRole("button", { name: "I have saved it" }).click();
+  await expect(page.getByRole("dialog")).toBeHidden();
+  await page.goto(new URL("/admin/backup-plans/+new", page.url()).href);
+  await field(page, "/name").fill("second");
   await field(page, "/every").fill("1d");
   await expect(field(page, "/region")).toHaveCount(0);
   await accessible(page);
@@ -201,7 +204,7 @@ test("Fleet leads to a backup plan, and tells of its backups and failures", asyn
   await expect(page.locator("p", { hasText: "Last good backup" })).not.toContainText("none");
   await shot(page, "home-backups");
   await page.close();
-  await Promise.all(["daily", "broken"].map((name) => ask("DELETE", `backup-plans/${name}`, undefined, 0)));
+  await Promise.all(["second", "broken"].map((name) => ask("DELETE", `backup-plans/${name}`, undefined, 0)));
 });
 
 test("a Fabric action needs four fields, offers the tasks of its file, and waits for slow answers", async ({
