@@ -124,6 +124,7 @@ kind: action
 name: shed-load
 description: Brings a host's load down
 type: command
+strict: false
 script: shed-load 0.2
 timeout: 20s
 # Running it twice is harmless, so another peer may run it again.
@@ -162,6 +163,7 @@ kind: action
 name: announce
 description: Puts a message on the site
 type: command
+strict: false
 script: echo "[$level] $message" | tee www/banner
 parameters:
   - {name: message, description: What visitors read, required: true}
@@ -180,6 +182,7 @@ kind: action
 name: set-up-shop
 description: Prepares a new host of the shop
 type: command
+strict: false
 script: echo "open" > www/shop; sleep 2
 timeout: 20s
 ---

@@ -224,7 +224,10 @@ impl Dispatcher {
             }
             return;
         }
-        let Some(action) = view.action else { return };
+        let Some(mut action) = view.action else { return };
+        if self.handle.read(|state| state.run(view.task.run).is_some_and(|run| state.updates_balancer(run))) {
+            action = Arc::new(rscaler_model::Action { timeout: action.short_timeout(), ..(*action).clone() });
+        }
         let signals = Signals { drain: drain.clone(), stop: stop.clone(), ..Signals::default() };
         if view.task.cancel_requested {
             signals.cancel.cancel();

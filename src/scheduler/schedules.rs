@@ -108,3 +108,37 @@ impl Plan {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use rscaler_model::Missed;
+    use rscaler_state::testing::{BEGIN, Driver, schedule};
+
+    use super::*;
+
+    #[test]
+    fn a_run_that_was_too_late_is_reported_until_somebody_makes_up_for_it() {
+        let name = Name::new("nightly").unwrap();
+        for (missed, back, is_reported) in
+            [(Missed::Recent, 7200, true), (Missed::Recent, 600, false), (Missed::Skip, 7200, false)]
+        {
+            let mut driver = Driver::with_peers(1);
+            driver.fleet(&["web01"]);
+            driver.put("nightly", schedule(|schedule| schedule.missed = missed));
+            driver.stand_still_until(back);
+            let version = positions(&driver.state)[0].1.version;
+            let times = vec![Timestamp((BEGIN + 100) * 1000)];
+            driver
+                .apply(Command::RunSchedules(vec![DueTimes { schedule: name.clone(), version, times }]))
+                .unwrap();
+            let reported = |driver: &Driver| {
+                rscaler_observe::issues::objects::observe(&driver.state).late_schedules.len()
+            };
+            assert_eq!(reported(&driver), usize::from(is_reported), "{missed:?} {back}");
+            if is_reported {
+                driver.apply(Command::ExecuteSchedule(name.clone())).unwrap();
+                assert_eq!(reported(&driver), 0);
+            }
+        }
+    }
+}

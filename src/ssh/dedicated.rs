@@ -15,12 +15,13 @@ use super::connection::{Connection, Inner};
 use super::endpoint::Endpoint;
 use super::error::Error;
 use super::pool::Pool;
-use super::quote;
 use super::secret::Secret;
 use rscaler_lease::awake::timeout;
 
 /// How long the server may take to open a channel. It may first have to connect to another host.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long programs have to end between SIGTERM and SIGKILL.
+const END_GRACE: Duration = Duration::from_secs(3);
 /// How long `end_programs.sh` may take.
 const END_TIMEOUT: Duration = Duration::from_secs(7);
 
@@ -107,8 +108,7 @@ impl Connection {
     /// Returns whether all have ended. This needs Linux on the node, and a free session.
     pub fn end_programs<'a>(&'a self, sudo_password: Option<&'a Secret>) -> BoxFuture<'a, bool> {
         Box::pin(async move {
-            let password = quote::word(sudo_password.map_or("", |password| password.expose()));
-            let script = format!("password={password}\n{}", include_str!("end_programs.sh"));
+            let script = super::end_programs::script(None, END_GRACE, sudo_password);
             let ran = timeout(END_TIMEOUT, async {
                 let mut channel = self.open_channel(ChannelTarget::Session).await.ok()??;
                 channel.exec(false, "exec sh -s").await.ok()?;

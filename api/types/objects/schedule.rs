@@ -55,12 +55,14 @@ fn yes() -> bool {
     true
 }
 
-/// After missed times, the schedule runs once (`once`), does not run (`skip`), or runs once for each of the last 100 missed times (`all`).
+/// After missed times, the schedule runs once if that is at most an hour late (`recent`), runs once in any case (`once`), does not run (`skip`), or runs once for each of the last 100 missed times (`all`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Missed {
-    /// There is one run for all of them.
+    /// There is one run for all of them, unless it would be over an hour late.
     #[default]
+    Recent,
+    /// There is one run for all of them, however late.
     Once,
     /// They get no run.
     Skip,
@@ -82,7 +84,7 @@ pub enum Overlap {
 }
 
 same_variants! {
-    Missed { Once, Skip, All }
+    Missed { Recent, Once, Skip, All }
     Overlap { Skip, Queue, Allow }
 }
 

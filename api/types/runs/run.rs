@@ -55,13 +55,14 @@ pub struct RunRequest {
     pub stdin: Option<Text>,
     /// Whether to run the script as root, through sudo.
     pub sudo: Option<bool>,
-    /// How long it may take on one host. Default: 60s.
+    /// How long it may take on one host. Default: 1h, and 60s for an operation.
     pub timeout: Option<Span>,
     /// On how many hosts it runs at the same time. Default: as many as the peers can handle.
     pub parallelism: Option<u32>,
     /// Process the hosts in groups of this size, each after the one before has ended. Default: all in one group.
     pub batch: Option<u32>,
-    /// Stop starting the action on further hosts once more than this share of them has failed, such as `25%`. Default: `100%`.
+    /// Stop starting the action on further hosts once more than this share of them has failed, such as `25%`. Default: `0%` with `batch`,
+    /// and otherwise `100%`.
     pub max_failures: Option<Percent>,
     /// The number of canary hosts, which go first. If the action fails on a canary, it is not started on the other hosts.
     pub canary: Option<u32>,
@@ -69,7 +70,7 @@ pub struct RunRequest {
     pub batch_pause: Option<Span>,
     /// Which hosts come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
     pub order: Option<String>,
-    /// A script that has to succeed on each host after the command. It is tried until `timeout`.
+    /// A script that has to succeed on each host after the command. It is tried until `timeout`, or without one for 60s.
     pub health: Option<Text>,
     /// When it is tried again on a host. Default: never.
     pub retry: Option<crate::Retry>,

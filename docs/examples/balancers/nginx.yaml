@@ -3,6 +3,8 @@
 kind: action
 name: nginx
 type: command
+# The script sets its own shell options.
+strict: false
 sudo: true
 timeout: 5m
 parameters:

@@ -30,6 +30,20 @@ impl Counter {
 impl Action {
     /// [`Action::idle_field`] for peers below [`crate::level::FEWER_REFUSALS`], which do not apply `batch` to a playbook.
     pub fn idle_field_of_older_peers(&self) -> Option<(&'static str, &'static str)> {
-        self.idle_field_if(self.spread.batch > 0)
+        self.idle_field_or_failure_limit(self.spread.batch > 0)
+    }
+
+    /// [`Action::idle_field`] for peers below [`crate::level::STRICT_ACTIONS`], which do not apply `max_failures` to a playbook.
+    pub fn idle_field_of_lenient_peers(&self) -> Option<(&'static str, &'static str)> {
+        self.idle_field_or_failure_limit(self.spread.batch > 0 && !self.kind.is_playbook())
+    }
+
+    fn idle_field_or_failure_limit(&self, has_batch: bool) -> Option<(&'static str, &'static str)> {
+        match self.idle_field_if(has_batch)? {
+            (field @ "max_failures", _) if self.kind.is_playbook() => {
+                Some((field, "Ansible decides when to stop: write `max_fail_percentage` in the play"))
+            }
+            other => Some(other),
+        }
     }
 }

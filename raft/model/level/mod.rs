@@ -148,3 +148,7 @@ pub const HELD_KEYS: u16 = 14;
 
 /// A recovered control plane begins paused, and people can start runs during a pause.
 pub const WORKING_PAUSE: u16 = 14;
+
+/// A saved action can be strict, and knows whether its timeout is the default. A playbook follows `max_failures`, and a schedule can
+/// skip a run that is too late.
+pub const STRICT_ACTIONS: u16 = 14;

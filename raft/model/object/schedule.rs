@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{JobCall, Kind, KindInfo, ObjectContent};
-use crate::level::{FIRST, JOBS};
+use crate::level::{FIRST, JOBS, STRICT_ACTIONS};
 use crate::{DAY, KIB, Name, References, Step, ValidationErrors, old_forms, stored};
 
 /// Limit (Backup plans): The interval in `every`, which also applies to schedules.
@@ -59,6 +59,16 @@ pub enum Missed {
     Skip,
     /// A run is started for each missed time, up to [`Schedule::WAITING_MAX`].
     All,
+    /// As `Once`, unless the last missed time is more than [`Schedule::TOO_LATE`] ago.
+    #[since(STRICT_ACTIONS)]
+    Recent,
+}
+
+impl Missed {
+    /// Whether one run makes up for missed times of which the last is this long ago.
+    pub fn runs_once_after(self, delay: Duration) -> bool {
+        self == Missed::Once || self == Missed::Recent && delay <= Schedule::TOO_LATE
+    }
 }
 
 /// Decides what happens if a new run is due before the previous run has ended.
@@ -78,6 +88,8 @@ impl Schedule {
     pub const WAITING_MAX: usize = 100;
     /// A time counts as missed if it is older than this when it is applied. A change of leader takes much less.
     pub const LATE: Duration = Duration::from_secs(60);
+    /// By default, a run is skipped if it is later than this. Otherwise the reboots of a night could run at noon.
+    pub const TOO_LATE: Duration = Duration::from_secs(3600);
 }
 
 impl Times {

@@ -116,7 +116,12 @@ fn pace() -> Pace {
 }
 
 pub(super) fn paced_job() -> Job {
-    let script = ScriptOptions { is_inline: true, user: Some("app".to_string()), has_secret_result: true };
+    let script = ScriptOptions {
+        is_inline: true,
+        user: Some("app".to_string()),
+        has_secret_result: true,
+        ..ScriptOptions::default()
+    };
     let mut step = trigger().steps.remove(0);
     step.inline = Some(Action { script, ..action() }.into());
     step.options.result = Some("key".to_string());

@@ -495,6 +495,7 @@ variants!(misses: Missed {
     Missed::Once => Missed::Once,
     Missed::Skip => Missed::Skip,
     Missed::All => Missed::All,
+    Missed::Recent => Missed::Recent,
 });
 variants!(overlaps: Overlap {
     Overlap::Skip => Overlap::Skip,

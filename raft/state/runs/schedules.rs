@@ -128,8 +128,7 @@ impl State {
         let kept = match schedule.missed {
             Missed::All => missed.len(),
             // The missed times get one run only if no time is on schedule, because a run that is on time also covers the missed ones.
-            Missed::Once if on_time.is_empty() => 1,
-            Missed::Once | Missed::Skip => 0,
+            rule => usize::from(on_time.is_empty() && rule.runs_once_after(now.since(newest))),
         };
         let mut skipped =
             vec![(missed.len() - kept, "the control plane could not start runs then".to_string())];

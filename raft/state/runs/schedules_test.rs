@@ -86,6 +86,18 @@ fn missed_times_get_one_run_or_none_or_one_each() {
 }
 
 #[test]
+fn a_run_that_is_over_an_hour_late_is_skipped_unless_the_schedule_asks_for_it() {
+    for (missed, back, expected) in
+        [(Missed::Recent, 3700, &[200][..]), (Missed::Recent, 3900, &[]), (Missed::Once, 3900, &[200])]
+    {
+        let mut driver = driver(|schedule| schedule.missed = missed);
+        driver.stand_still_until(back);
+        come(&mut driver, &[100, 200]);
+        assert_eq!((started(&driver), skipped(&driver).len()), (expected.to_vec(), 1), "{missed:?} {back}");
+    }
+}
+
+#[test]
 fn a_time_during_the_last_run_is_skipped_or_waits_for_it() {
     for (overlap, expected) in [(Overlap::Skip, &[10][..]), (Overlap::Queue, &[10, 20])] {
         let mut driver = driver(|schedule| schedule.overlap = overlap);

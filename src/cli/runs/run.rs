@@ -51,7 +51,7 @@ pub struct RunArgs {
     /// Run as root, through sudo
     #[arg(long, conflicts_with = "action")]
     sudo: bool,
-    /// The time limit on each host, such as 30s. Default: 60s for a command, and 1h for a local script
+    /// The time limit on each host, such as 30s. Default: 1h
     #[arg(long, conflicts_with = "action", value_name = "DURATION", value_parser = values::duration)]
     timeout: Option<Span>,
     /// If the command fails or times out on a host, try it up to this many more times. The pause is 5s, and doubles each time
@@ -63,7 +63,7 @@ pub struct RunArgs {
     /// Run in groups of this many hosts, one group after the other
     #[arg(long, conflicts_with = "action", value_name = "COUNT", value_parser = values::limit)]
     batch: Option<u32>,
-    /// Skip the remaining hosts when more than this share has failed, such as 25%
+    /// Skip the remaining hosts when more than this share has failed, such as 25%. Default: 0% with --batch, and otherwise 100%
     #[arg(long, conflicts_with = "action", value_name = "PERCENTAGE", value_parser = values::percentage)]
     max_failures: Option<Percent>,
     /// Run on this many hosts first, and stop if the command fails there
@@ -75,7 +75,7 @@ pub struct RunArgs {
     /// Sort the hosts by this label instead of their name; a `-` before it, or `-name`, reverses the order
     #[arg(long, conflicts_with = "action", value_name = "LABEL", allow_hyphen_values = true)]
     order: Option<String>,
-    /// A health check script that must succeed on each host afterwards; it is retried until the timeout
+    /// A health check script that must succeed on each host afterwards; it is retried until --timeout, or else for 60s
     #[arg(long, conflicts_with = "action", value_name = "SCRIPT")]
     health: Option<String>,
     /// Do not ask if it runs on more than ten hosts
@@ -271,14 +271,6 @@ pub(super) async fn action(client: &Client, name: &Name) -> Option<Action> {
     Some(client.get::<Resource<Action>>(Kind::Action, name.as_str()).await.ok()?.spec)
 }
 
-/// Whether the action runs in batches that no failure would stop. Fabric and Ansible are excluded, because they stop by themselves.
-fn has_unstopped_batches(action: &Action) -> bool {
-    let is_tool =
-        matches!(action.of, rscaler_types::ActionKind::Fabric(_) | rscaler_types::ActionKind::Ansible(_));
-    let options = &action.rest;
-    !is_tool && options.batch > 0 && options.max_failures.0 == 100 && options.health.is_none()
-}
-
 /// The parameters of an action and of its inner steps.
 pub(crate) async fn parameters_of(client: &Client, name: &Name) -> Vec<Parameter> {
     let Some(outer) = action(client, name).await else { return Vec::new() };
@@ -308,23 +300,6 @@ pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done 
         eprintln!(
             "warning: the script reboots, and the next hosts begin before these are back, so all may be down together. \
              Use a job with `batch` and the step `{{reboot: true}}`, which waits for each host"
-        );
-    }
-    if !args.local.is_given()
-        && args.batch.is_some_and(|hosts| hosts > 0)
-        && args.max_failures.is_none()
-        && args.health.is_none()
-    {
-        eprintln!(
-            "warning: --batch goes on after failures: add --max-failures 0% to stop at the first, or 100% to confirm it"
-        );
-    }
-    if args.single_node().is_none()
-        && let Some(name) = &args.action
-        && action(client, name).await.is_some_and(|action| has_unstopped_batches(&action))
-    {
-        eprintln!(
-            "warning: the `batch` of action `{name}` goes on after failures: add `max_failures: 0%` to stop at the first"
         );
     }
     if args.dry_run {

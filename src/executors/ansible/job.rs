@@ -86,6 +86,7 @@ impl Job<'_> {
             "environment": of_run.environment(),
             "vault_password": self.vault_password(handle)?,
             "batch": work.action.spread.batch,
+            "max_failures": work.action.spread.max_failures_percent,
             "forks": Some(work.action.spread.parallelism).filter(|most| *most > 0),
         }))
     }

@@ -82,7 +82,7 @@ impl AnsibleExecutor {
         forget_failed_nodes(work).await;
         let Prepared { files, runner, runtime, installed } =
             while_wanted(work, reasons, self.prepare(action, work)).await?;
-        for warning in work.action.playbook_warnings() {
+        if let Some(warning) = work.action.playbook_warning() {
             work.output.note(&format!("warning: {warning}"));
         }
         let Runtime { interpreter, read } = runtime;

@@ -30,11 +30,12 @@ impl CommandExecutor {
                 sleep(PAUSE).await;
             }
         };
+        let deadline = work.deadline.min(Instant::now() + work.action.short_timeout());
         tokio::select! {
             biased;
             () = tries => Ok(()),
             () = work.cancel.cancelled() => Err(ending(EndingResult::Cancelled, None, "it was cancelled during the health check")),
-            () = sleep_until(work.deadline) => {
+            () = sleep_until(deadline) => {
                 Err(ending(EndingResult::Failed, None, format!("the action succeeded, but the health check did not in time: {last}")))
             }
         }

@@ -135,7 +135,7 @@ impl CommandExecutor {
         // The scripts that copy files and run Puppet are our own, and use no results.
         if matches!(work.action.kind, ActionKind::Command(_)) {
             let rules = ResultRules::of(&self.handle, work);
-            request.is_strict = work.action.script.is_inline;
+            request.is_strict = work.action.script.stops_at_failure();
             request.sudo.iter_mut().for_each(|sudo| sudo.user.clone_from(&work.action.script.user));
             let given = self.handle.read(|state| state.arguments_of(&work.task));
             let is_given = |name: &str| given.contains_key(name) || action.env.contains_key(name);
@@ -229,6 +229,14 @@ impl ScriptAttempt<'_> {
                 // The remark goes into the reason, not into the output, because programs read the output.
                 Ok(Finished { outcome: CommandEnd::Exited(0), left_processes: true, .. }) => {
                     return ending(EndingResult::Succeeded, Some(0), LEFT_IN_BACKGROUND);
+                }
+                // Its result is unknown, so that no retry starts a second copy beside these processes.
+                Ok(Finished { survivors, .. }) if !survivors.is_empty() => {
+                    let reason = format!(
+                        "it was told to end, but these processes still run: {}",
+                        survivors.join(", ")
+                    );
+                    return ending(EndingResult::Unknown, None, reason);
                 }
                 Ok(finished) => return judge(&finished.outcome, self.work),
                 Err(Error::ConnectionLost { detail, .. }) => {

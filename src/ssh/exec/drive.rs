@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use tokio::sync::{mpsc, oneshot};
+use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument, debug};
 
 use super::super::channel::{Event, Session};
 use super::super::connection::{ANSWER_TIMEOUT, Connection, Inner};
+use super::super::end_programs;
 use super::super::error::Error;
 use super::super::linger::{Linger, next_event};
 use super::start::Ready;
@@ -35,9 +37,11 @@ const PIECES_MAX: usize = 16;
 const LINGER: Duration = Duration::from_secs(2);
 /// How long a command may take to disappear after SIGKILL.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long it may take to send a signal with sudo. The connection to a silent node is closed before that, so that the caller learns
-/// of the loss, and can end the command later.
-const SUDO_SIGNAL_TIMEOUT: Duration = ANSWER_TIMEOUT.saturating_add(Duration::from_secs(1));
+/// How long it may take to end a command, beyond its grace. The connection to a silent node is closed before that, so that the caller
+/// learns of the loss, and can end the command later.
+const END_TIMEOUT: Duration = ANSWER_TIMEOUT.saturating_add(Duration::from_secs(1));
+/// How much is read of the list of processes that could not be ended.
+const SURVIVORS_BYTES_MAX: usize = 512;
 
 /// Sends the script on `session` and controls the command in a new future until it ends.
 pub(super) fn spawn(connection: Connection, session: Session, request: Request, ready: Ready) -> Running {
@@ -63,6 +67,7 @@ pub(super) fn spawn(connection: Connection, session: Session, request: Request, 
         output_bytes: 0,
         exit: None,
         stop: None,
+        ending: None,
     };
     tokio::spawn(drive.run(session, line, send, finish).in_current_span());
     Running { output, finished: Some(finished), cancel, wind_down, address }
@@ -79,18 +84,15 @@ struct Drive {
     wind_down: CancellationToken,
     linger: Option<Linger>,
     started: Instant,
-    /// When the next step is due. This is the time limit, the end of the grace period, or the end of the wait after SIGKILL.
+    /// When the next step is due. This is the time limit, or the end of the wait for a command that is being ended.
     deadline: Instant,
     waiting: OutputBuffer,
     output_bytes: u64,
     exit: Option<CommandEnd>,
-    stop: Option<Stop>,
-}
-
-/// Why the command is being ended, and whether it was sent SIGKILL.
-struct Stop {
-    outcome: CommandEnd,
-    killed: bool,
+    /// Why the command is being ended.
+    stop: Option<CommandEnd>,
+    /// Ends the processes, and returns those that have survived.
+    ending: Option<JoinHandle<Vec<String>>>,
 }
 
 impl Drive {
@@ -114,9 +116,13 @@ impl Drive {
                 let _ = writer.eof().await;
             }
         });
-        let result = self.watch(&mut session, &send).await;
+        let mut result = self.watch(&mut session, &send).await;
         feeding.abort();
         drop(session);
+        // The script's shell has ended, but other processes may take longer.
+        if let (Ok(finished), Some(ending)) = (&mut result, self.ending.take()) {
+            finished.survivors = ending.await.unwrap_or_default();
+        }
         spare::prepare(&self.inner);
         let _ = finish.send(result);
         while let Some(piece) = self.waiting.take() {
@@ -211,32 +217,27 @@ impl Drive {
     /// Starts to end the command.
     fn end(&mut self, outcome: CommandEnd) {
         debug!(host = %self.inner.endpoint.address(), group = self.group, ?outcome, "ending a command");
-        self.stop = Some(Stop { outcome, killed: false });
+        self.stop = Some(outcome);
         self.linger = None;
-        self.deadline = Instant::now() + self.request.grace;
-        self.signal("TERM");
+        self.deadline = Instant::now() + self.request.grace + KILL_TIMEOUT;
+        let ending =
+            end_processes(self.inner.clone(), self.group, self.request.sudo.clone(), self.request.grace);
+        self.ending = Some(tokio::spawn(ending.in_current_span()));
     }
 
     fn time_is_over(&mut self, session: &Session) -> Option<Result<Finished, Error>> {
         if self.exit.is_some() {
             return Some(Ok(self.finished(session)));
         }
-        match &mut self.stop {
+        match &self.stop {
             None => {
                 self.end(CommandEnd::TimedOut);
-                None
-            }
-            Some(stop) if !stop.killed => {
-                stop.killed = true;
-                self.deadline = Instant::now() + KILL_TIMEOUT;
-                self.signal("KILL");
                 None
             }
             Some(stop) => Some(Err(Error::ConnectionLost {
                 host: self.inner.endpoint.address(),
                 detail: format!(
-                    "the command was told to end ({:?}), but the host did not confirm its end",
-                    stop.outcome
+                    "the command was told to end ({stop:?}), but the host did not confirm its end"
                 ),
             })),
         }
@@ -247,7 +248,7 @@ impl Drive {
         let left_processes = has_all_output && !session.has_output_ended();
         let duration = self.started.elapsed();
         let outcome = match (self.stop.take(), self.exit.take()) {
-            (Some(stop), _) => stop.outcome,
+            (Some(stop), _) => stop,
             // The node's time limit ended the command before this peer did.
             (None, Some(CommandEnd::Exited(124 | 137))) if duration >= self.request.timeout => {
                 CommandEnd::TimedOut
@@ -255,59 +256,60 @@ impl Drive {
             (None, Some(exit)) => exit,
             (None, None) => CommandEnd::Signalled("unknown".into()),
         };
-        Finished { outcome, duration, output_bytes: self.output_bytes, has_all_output, left_processes }
-    }
-
-    /// Sends a signal to the command's process group, using another session, and sudo if the command uses it.
-    fn signal(&self, signal: &'static str) {
-        tokio::spawn(
-            send_signal(self.inner.clone(), signal, self.group, self.request.sudo.clone()).in_current_span(),
-        );
-    }
-}
-
-/// Sends a signal to a process group, without waiting for other work on the connection. A failure is only logged, because the
-/// caller checks whether the processes have ended.
-pub(super) async fn send_signal(inner: Arc<Inner>, signal: &'static str, group: u32, sudo: Option<Sudo>) {
-    match sudo {
-        None => {
-            inner.run_aside(&format!("kill -s {signal} -- -{group}")).await;
+        Finished {
+            outcome,
+            duration,
+            output_bytes: self.output_bytes,
+            has_all_output,
+            left_processes,
+            survivors: Vec::new(),
         }
-        Some(sudo) => signal_with_sudo(inner, signal, group, sudo).await,
     }
 }
 
-async fn signal_with_sudo(inner: Arc<Inner>, signal: &str, group: u32, sudo: Sudo) {
+/// Ends all processes of the command with this process group, without waiting for other work on the connection. Returns those that have
+/// survived SIGKILL. A failure is only logged, because the caller checks whether the command has ended.
+pub(super) async fn end_processes(
+    inner: Arc<Inner>,
+    group: u32,
+    sudo: Option<Sudo>,
+    grace: Duration,
+) -> Vec<String> {
     let request = Request {
-        args: vec![signal.to_owned(), group.to_string()],
-        sudo: Some(sudo),
-        timeout: KILL_TIMEOUT,
+        sudo,
+        timeout: grace + KILL_TIMEOUT,
         start_within: KILL_TIMEOUT,
-        ..Request::new(script::KILL)
+        ..Request::new(end_programs::script(Some(group), grace, None))
     };
-    let sent = timeout(SUDO_SIGNAL_TIMEOUT, run_beside(&inner, request)).await;
-    if !matches!(sent, Ok(Ok(_))) {
-        debug!(host = %inner.endpoint.address(), group, signal, "a signal could not be sent");
-    }
+    let Ok(Ok(printed)) = timeout(grace + END_TIMEOUT, run_beside(&inner, request)).await else {
+        debug!(host = %inner.endpoint.address(), group, "the processes of a command could not be ended");
+        return Vec::new();
+    };
+    String::from_utf8_lossy(&printed).lines().map(str::to_string).collect()
 }
 
-/// Runs a short script that serves a command, and so must not wait behind other commands.
-async fn run_beside(inner: &Arc<Inner>, request: Request) -> Result<Finished, Error> {
+/// Runs a short script that serves a command, and so must not wait behind other commands. Returns its standard output.
+async fn run_beside(inner: &Arc<Inner>, request: Request) -> Result<Vec<u8>, Error> {
     let soon = Instant::now() + KILL_TIMEOUT / 5;
     match start::begin(inner.clone(), request.clone(), soon).await {
-        Ok(running) => running.wait().await,
+        Ok(running) => output_of(running).await,
         // If no session is free, use another connection.
         Err(refused) => {
             let Some(another) = inner.another().await else { return Err(refused) };
             let deadline = Instant::now() + KILL_TIMEOUT;
-            let finished = match start::begin(another.clone(), request, deadline).await {
-                Ok(running) => running.wait().await,
+            let printed = match start::begin(another.clone(), request, deadline).await {
+                Ok(running) => output_of(running).await,
                 Err(error) => Err(error),
             };
             another.close();
-            finished
+            printed
         }
     }
+}
+
+async fn output_of(running: Running) -> Result<Vec<u8>, Error> {
+    let (_, stdout, _) = running.collect(SURVIVORS_BYTES_MAX).await?;
+    Ok(stdout)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -217,6 +217,8 @@ pub struct Finished {
     pub has_all_output: bool,
     /// Whether processes that it started still run and hold its output open. They are not killed.
     pub left_processes: bool,
+    /// If the command was ended, the processes that have survived SIGKILL, each as `PID (NAME)`.
+    pub survivors: Vec<String>,
 }
 
 /// A running command. If this is dropped, the command is cancelled.
@@ -234,7 +236,7 @@ impl Running {
         self.output.recv().await
     }
 
-    /// Ends the command: SIGTERM to its process group, and SIGKILL after the grace. Use [`Running::wait`] to wait until
+    /// Ends the command: SIGTERM to all its processes, and SIGKILL after the grace. Use [`Running::wait`] to wait until
     /// it has ended.
     pub fn cancel(&self) {
         self.cancel.cancel();

@@ -344,9 +344,6 @@ cat <&3 && wait $! || exit 1
 exit 0
 "#;
 
-/// Sends signal `$1` to process group `$2`.
-pub(super) const KILL: &str = r#"kill -s "$1" -- "-$2""#;
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]

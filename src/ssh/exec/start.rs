@@ -63,7 +63,7 @@ pub(super) async fn prepare(connection: &Connection, mut request: Request) -> Re
 }
 
 /// Starts a request that takes no place among the connection's commands.
-/// Boxed because it is recursive: ending a command that runs under sudo needs another command.
+/// Boxed because it is recursive: ending a command needs another command.
 pub(super) fn begin(
     inner: Arc<Inner>,
     request: Request,
@@ -78,7 +78,12 @@ async fn prepare_in(
     deadline: Instant,
     place: Option<OwnedSemaphorePermit>,
 ) -> Result<Prepared, Error> {
-    let within = deadline.saturating_duration_since(Instant::now());
+    // For a request without a place, the deadline limits only the wait for a free session.
+    let within = if place.is_some() {
+        deadline.saturating_duration_since(Instant::now())
+    } else {
+        request.start_within
+    };
     let needs_terminal = request.sudo.is_some() && inner.sudo_needs_terminal.load(Ordering::SeqCst);
     let mut terminal = if needs_terminal { Terminal::Yes } else { Terminal::No };
     let mut spare = if place.is_some() { inner.spare.take().await } else { None };

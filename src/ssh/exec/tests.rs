@@ -279,6 +279,40 @@ async fn time_limit_ends_the_whole_group_even_if_it_ignores_term() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
+async fn a_cancel_ends_every_process_of_a_command_but_no_service() {
+    for node in nodes().await {
+        let [work, service] = [odd_seconds(), odd_seconds()];
+        let script = format!(
+            "setsid sleep {service} >/dev/null 2>&1 &
+            (setsid sleep {service} &)
+            (timeout 99 sleep {work} &)
+            (trap '' TERM; exec sleep {work}) >/dev/null 2>&1 &
+            timeout 99 sh -c 'trap \"\" TERM; exec sleep {work}' &
+            setsid sleep {work} >/dev/null 2>&1
+            echo after"
+        );
+        let request =
+            Request { grace: Duration::from_millis(500), ..fenced(&script, &token("all"), 1, None) };
+        let running = node.connection.exec(request).await.unwrap();
+        eventually("all run", Duration::from_secs(20), || {
+            (sleepers(&work).len(), sleepers(&service).len()) == (4, 2)
+        })
+        .await;
+        running.cancel();
+        let (finished, stdout, _) = running.collect(100).await.unwrap();
+        let left = [sleepers(&work), sleepers(&service)];
+        left.concat().into_iter().for_each(|pid| send_signal(pid, "KILL"));
+        assert_eq!(left.map(|pids| pids.len()), [0, 2]);
+        assert_eq!(
+            (finished.outcome, finished.survivors, stdout),
+            (CommandEnd::Cancelled, Vec::new(), Vec::new())
+        );
+        node.end().await;
+    }
+}
+
 /// The first command on a connection tests which tools exist. Later commands use its result.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
@@ -824,6 +858,30 @@ mod sudo {
         assert_eq!(finished.outcome, CommandEnd::TimedOut);
         eventually("it is gone", Duration::from_secs(5), || sleepers(&mark).is_empty()).await;
         node.end().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd, sudo"]
+    async fn what_a_script_runs_with_sudo_is_ended_or_else_named() {
+        for (rule, survives) in
+            [("ALL=(ALL) NOPASSWD: ALL", false), ("ALL=(ALL) NOPASSWD: /usr/bin/env", true)]
+        {
+            let Some(node) = node(rule).await else { return };
+            let mark = odd_seconds();
+            let script =
+                format!("sudo /usr/bin/env sh -c 'trap \"\" TERM HUP; exec sleep {mark}'; echo after");
+            let request = Request { grace: Duration::from_millis(500), ..Request::new(script) };
+            let running = node.connection.exec(request).await.unwrap();
+            eventually("it runs", Duration::from_secs(20), || !sleepers(&mark).is_empty()).await;
+            running.cancel();
+            let finished = running.wait().await;
+            let left = sleepers(&mark);
+            left.iter().for_each(|pid| send_signal(*pid, "KILL"));
+            let survivors = finished.unwrap().survivors;
+            assert_eq!((!left.is_empty(), !survivors.is_empty()), (survives, survives), "{survivors:?}");
+            assert!(left.iter().all(|pid| survivors.contains(&format!("{pid} (sleep)"))), "{survivors:?}");
+            node.end().await;
+        }
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -260,9 +260,6 @@ async fn records_say_what_was_run_by_whom_and_from_where() {
     for (causes, is_listed) in [("person,webhook", true), ("scaling", false)] {
         assert_eq!(plane.cli_ok(&["runs", "list", "--cause", causes]).contains("uptime"), is_listed);
     }
-    plane.apply("{kind: action, name: in-turns, type: command, script: uptime, batch: 1}");
-    let in_batches = plane.cli(&["run", "--cluster", "web", "--action", "in-turns", "--dry-run"]);
-    assert!(stderr(&in_batches).contains("goes on after failures"), "{in_batches:?}");
     let refused = plane.cli(&["trigger", "execute", "web-busy"]);
     let printed = (refused.status.code(), stderr(&refused));
     assert_eq!(printed, (Some(2), "rscaler: the steps of `web-busy` need `--host`\n".to_string()));

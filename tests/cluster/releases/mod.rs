@@ -74,6 +74,22 @@ struct RecordedPlan {
     answer: Value,
 }
 
+/// The name and the differences of an applied document, unless it changes nothing but the defaults that the changelog names.
+fn beyond_safe_defaults(change: &Value) -> Option<Value> {
+    let defaults = [
+        json!(["/strict", false, null]),
+        json!(["/timeout", "1m", null]),
+        json!(["/timeout", "5m", null]),
+        json!(["/max_failures", "100%", "0%"]),
+        json!(["/missed", "once", "recent"]),
+    ];
+    let all = change["diff"].as_array().cloned().unwrap_or_default();
+    let mut others = all.clone();
+    others.retain(|field| !defaults.contains(&json!([field["pointer"], field["before"], field["after"]])));
+    let is_explained = change["effect"] == "unchanged" || !all.is_empty() && others.is_empty();
+    (!is_explained).then(|| json!([change["name"], others]))
+}
+
 impl Release {
     fn named(name: &str) -> Release {
         let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/releases").join(name);
@@ -134,15 +150,14 @@ impl Release {
         let applied = plane.post("apply?dry_run=true", json!(documents)).await.unwrap();
         let changes = applied["changes"].as_array().unwrap();
         assert_eq!(changes.len(), self.documents.len());
-        let changed = changes.iter().filter(|change| change["effect"] != "unchanged");
-        let changed: Vec<Value> = changed.map(|change| json!([change["name"], change["diff"]])).collect();
-        assert_eq!(changed, self.changed_defaults());
+        assert_eq!(Vec::from_iter(changes.iter().filter_map(beyond_safe_defaults)), self.changed_defaults());
         if let Some(yaml) = &self.more_documents {
             let file = plane.path("recorded.yaml");
             std::fs::write(&file, yaml).unwrap();
-            let report = plane.cli_ok(&["apply", "--dry-run", "-f", file.to_str().unwrap()]);
-            let unchanged = report.lines().filter(|line| line.contains('/') && line.contains(" unchanged"));
-            assert_eq!(unchanged.count(), yaml.matches("\n- ").count(), "{report}");
+            let report = plane.cli_json(&["apply", "--dry-run", "-f", file.to_str().unwrap()]);
+            let changes = report["changes"].as_array().unwrap();
+            assert_eq!(changes.len(), yaml.matches("\n- ").count(), "{report}");
+            assert_eq!(changes.iter().find_map(beyond_safe_defaults), None);
         }
         for user in ["ada", "bob"] {
             plane.post("login", json!({"user": user, "password": self.password})).await.unwrap();

@@ -98,6 +98,7 @@ impl Logged {
             "{logged}: {printed}"
         );
         self.expect(action, json!({"canary": 1}), &[0], "+0");
+        self.expect(action, json!({"batch": 1}), &[1], "+0 -0 +1");
         self.expect(action, json!({"health": HEALTH, "batch": 1}), &[], CHECKED);
         self.expect(action, json!({"max_failures": "50%", "parallelism": 1}), &[0, 1], "+0 +1");
     }
@@ -112,6 +113,18 @@ const CHECKED: &str = "+0 -0 ok0 +1 -1 ok1 +2 -2 ok2";
 async fn commands_and_copies_follow_each_field() {
     let fleet = Logged::start().await;
     fleet.expect_all_fields(&json!({"type": "command", "script": WORK}));
+    let twice = json!({"type": "command", "script": format!("{WORK}; {WORK}"), "batch": 1});
+    fleet.expect(&twice, json!({}), &[0], "+0");
+    fleet.expect(&twice, json!({"strict": false}), &[0], "+0 +0");
+    fleet.expect(&twice, json!({"max_failures": "100%"}), &[0, 1, 2], "+0 +1 +2");
+    assert!(
+        !fleet
+            .plane
+            .cli(&["run", "--cluster", "web", "--batch", "1", "--", "false; sh $RSCALER_DIR/say +; false"])
+            .status
+            .success()
+    );
+    assert_eq!(fleet.take(), "+0");
 
     // A copy runs no script of ours. It fails on each host, and the states of its tasks show where it began.
     fleet.plane.apply("{kind: file, name: conf, content: x}");
@@ -119,7 +132,7 @@ async fn commands_and_copies_follow_each_field() {
     fleet.expect(&copy, json!({"health": HEALTH, "parallelism": 1}), &[], "ok0 ok1 ok2");
     for (fields, printed) in [
         (json!({"canary": 1}), "failed on 1 of 3, was not begun on 2"),
-        (json!({"batch": 2, "max_failures": "0%"}), "failed on 2 of 3, was not begun on 1"),
+        (json!({"batch": 2}), "failed on 2 of 3, was not begun on 1"),
         (json!({"parallelism": 1, "max_failures": "50%"}), "failed on 2 of 3, was not begun on 1"),
     ] {
         fleet.expect_refusal(
@@ -152,13 +165,20 @@ async fn a_playbook_follows_parallelism_and_ignores_no_other_field_silently() {
     fleet.plane.apply(&format!("{{kind: job, name: strict, cluster: web, steps: [{step}]}}"));
     let printed = text(&fleet.plane.cli(&["jobs", "run", "strict"]));
     assert_eq!(fleet.take(), ONE_AT_A_TIME, "{printed}");
-    let fields = json!({"max_failures": "50%", "parallelism": 1});
-    fleet.expect_warning(&action, fields, ONE_AT_A_TIME, "`max_fail_percentage`");
-    let printed = text(&fleet.plane.cli(&["jobs", "run", "strict"]));
-    assert!(
-        fleet.take().is_empty() && printed.contains("`max_failures` of its action would not hold"),
-        "{printed}"
-    );
+
+    // The hosts of a batch finish their play, and the next batch does not begin.
+    let tasks = json!([{"raw": WORK}, {"raw": HEALTH}]);
+    let playbook = json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]);
+    let action = json!({"type": "ansible", "playbook": playbook.to_string(), "batch": 2, "parallelism": 1});
+    fleet.expect(&action, json!({}), &[0], "+0 +1 -1 ok1");
+    fleet.expect(&action, json!({"max_failures": "50%"}), &[0], "+0 +1 -1 ok1 +2 -2 ok2");
+
+    fleet.push(&[("site.yml", &playbook.to_string()), ("hosts", "[web]\nweb00\nweb01\n")]);
+    let listed = json!({"type": "ansible", "project": "shop", "path": "site.yml", "inventory": ["hosts"]});
+    fleet.expect_refusal(&listed, json!({}), &["inventory does not have web02"]);
+    fleet.plane.apply("{kind: job, name: in-turns, cluster: web, batch: 1, steps: [{action: work}]}");
+    let printed = text(&fleet.plane.cli(&["jobs", "run", "in-turns"]));
+    assert!(fleet.take().is_empty() && printed.contains("inventory does not have web02"), "{printed}");
 }
 
 const FABRIC_1: &str = r#"

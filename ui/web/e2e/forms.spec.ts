@@ -216,7 +216,7 @@ test("a Fabric action needs four fields, offers the tasks of its file, and waits
   await field(page, "/name").fill("shop-release");
   await choose(field(page, "/type"), "fabric");
   await expect(page.locator('form [data-pointer^="/"]')).toHaveCount(4);
-  await expect(page.getByRole("button", { name: /^Timeout \(30m\)/ })).toHaveAttribute("aria-expanded", "false");
+  await expect(page.getByRole("button", { name: /^Timeout \(1h\)/ })).toHaveAttribute("aria-expanded", "false");
   await shot(page, "fabric-form");
   await choose(field(page, "/fabfile"), "from a file");
   await field(page, "/fabfile/file").fill("shop-fabfile.py");
@@ -231,11 +231,10 @@ test("a Fabric action needs four fields, offers the tasks of its file, and waits
   await expect(page.getByRole("button", { name: "Create action" })).toBeHidden();
   expect(await stored("actions/shop-release")).toMatchObject({
     tasks: ["release", "status"],
-    timeout: "30m",
     parameters: [{ name: "version", required: true }],
   });
   await visit(page, "/admin/actions/shop-release");
-  await expect(page.getByRole("button", { name: /^Timeout \(30m\)/ })).toHaveAttribute("aria-expanded", "false");
+  await expect(page.getByRole("button", { name: /^Timeout \(1h\)/ })).toHaveAttribute("aria-expanded", "false");
   await page.close();
   await ask("DELETE", "actions/shop-release", undefined, 0);
   await ask("DELETE", "files/shop-fabfile.py", undefined, 0);

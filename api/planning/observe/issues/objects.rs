@@ -1,6 +1,8 @@
 //! Observes disowned machines, the size of the configuration, schedules and inventories.
 
-use rscaler_model::{Cluster, FollowedInventory, Kind, Name, Node, Overlap, Schedule};
+use rscaler_model::{
+    Cluster, EventKind, FollowedInventory, Kind, Missed, Name, Node, Overlap, Schedule, Timestamp,
+};
 use rscaler_planners::issues::Cause;
 use rscaler_planners::issues::finders::objects::{BusySchedule, Inventory, Objects};
 use rscaler_state::State;
@@ -26,6 +28,11 @@ pub fn observe(state: &State) -> Objects {
     for (name, object) in state.objects_of(Kind::Schedule) {
         let schedule = object.spec.get::<Schedule>().filter(|schedule| schedule.enabled);
         objects.schedules.extend(schedule.and_then(|schedule| busy_schedule(state, name, schedule)));
+        if schedule.is_some_and(|schedule| schedule.missed == Missed::Recent)
+            && was_too_late(state, name, object.meta.updated)
+        {
+            objects.late_schedules.push(name.clone());
+        }
     }
     for (cluster, _) in state.objects_of(Kind::Cluster) {
         objects.waits.extend(restore_wait(state, cluster).map(|cause| (cluster.clone(), cause)));
@@ -65,6 +72,19 @@ fn busy_schedule(state: &State, name: &Name, schedule: &Schedule) -> Option<Busy
         run: run.id,
         run_created: run.created,
     })
+}
+
+/// Whether the last time of a schedule was skipped for being too late, and nobody has run or edited the schedule since.
+fn was_too_late(state: &State, name: &Name, edited: Timestamp) -> bool {
+    let Some(progress) = state.schedule_progress(name) else { return false };
+    let too_late = progress.applied + Schedule::TOO_LATE;
+    let has_run =
+        progress.run.is_some_and(|run| state.run(run).is_none_or(|run| run.created >= progress.applied));
+    if has_run || edited >= progress.applied || !progress.waiting.is_empty() {
+        return false;
+    }
+    let mut late_events = state.events_before(None).take_while(|event| event.at > too_late);
+    late_events.any(|event| matches!(&event.kind, EventKind::ScheduleSkipped(schedule) if schedule == name))
 }
 
 /// Returns the last comparison of a cluster with the inventory or tag that it follows, or `None` if it follows nothing.

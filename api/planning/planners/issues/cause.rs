@@ -242,6 +242,8 @@ causes! {
 
     /// A schedule misses its times, because an earlier run has not ended.
     ScheduleBlocked { run: RunId } => Schedules, Warning, "overlap", NeedsCare;
+    /// A schedule has skipped its last run, which would have been over an hour late.
+    ScheduleTooLate => Schedules, Warning, "late", NeedsCare;
     /// The inventory or EC2 tag that a cluster follows can't be read.
     ///
     /// Only a viewer of all clusters may read `full_why`.

@@ -336,6 +336,9 @@ pub fn detail(issue: &Issue, audience: Audience) -> String {
         Cause::ScheduleBlocked { run } => {
             format!("schedule {name} misses its times, because run {run} has not ended")
         }
+        Cause::ScheduleTooLate => {
+            format!("schedule {name} has skipped its last run, which would have been over an hour late")
+        }
         Cause::InventoryFails { why, full_why } => {
             let why = if is_global { full_why } else { why };
             format!("its inventory can't be read, so its hosts stay as they are: {why}")
@@ -522,6 +525,9 @@ pub fn advice(issue: &Issue) -> String {
             "if that is a mistake, correct it with `rscaler settings set`".into()
         }
 
+        Cause::ScheduleTooLate => {
+            "make up for it with `rscaler schedules run`, or wait for its next time. With `missed: once`, it runs however late".into()
+        }
         Cause::ScheduleBlocked { run } => format!(
             "`rscaler runs show {run}` says what it waits for, and `rscaler runs cancel {run}` ends it"
         ),

@@ -117,7 +117,7 @@ pub(super) async fn prepare(
             check_parse(&spec, existing)?;
             let overlap = spec.get::<Counter>().and_then(|counter| overlap_of(ctx, beside, name, counter));
             let mut warnings = Vec::new();
-            for warning in spec.get::<Action>().map(Action::playbook_warnings).unwrap_or_default() {
+            if let Some(warning) = spec.get::<Action>().and_then(Action::playbook_warning) {
                 warnings.push(format!("action `{name}`: {warning}"));
             }
             warnings.extend(mbean_names::warning(&spec).into_iter().chain(overlap));

@@ -82,6 +82,10 @@ pub(super) async fn patch(kind: Kind, mut request: Request) -> Answer {
             return Err(Problem::field("", "a merge patch must be a JSON object"));
         }
         patch_file(&patch, &mut document);
+        if kind == Kind::Action && document["batch"] == 0 && document["max_failures"] == "100%" {
+            // This is the default without batches. It must not become a choice if the patch adds them.
+            document["max_failures"] = Value::Null;
+        }
         merge(&mut document, &patch);
         let draft = read_named(kind, &name, document, Some(&*existing))?;
         // The object must still have the version that the patch was merged with.

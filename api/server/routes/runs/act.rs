@@ -15,13 +15,10 @@ use super::{arguments, sent_script};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::routes::resources::job_warnings::unstopped_batches;
 use crate::routes::resources::refuse_masked;
 use rscaler_access::Access;
 use rscaler_access::caller::Caller;
-use rscaler_types::{
-    FieldError, Percent, RunRequest, RunStarted, Selected, Span, TestAction, Text, read_order,
-};
+use rscaler_types::{FieldError, Percent, RunRequest, RunStarted, Selected, TestAction, Text, read_order};
 use rscaler_types::{Problem, old_wording};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -252,7 +249,6 @@ pub(crate) async fn existing(request: &Request, kind: Kind) -> Result<Name, Prob
 async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Target) -> Answer {
     let sent = sent_script::take(request, &mut body).await?;
     let given = std::mem::take(&mut body.with);
-    let has_limit = body.max_failures.is_some();
     let what = match &sent {
         Some((action, _)) => match action.why_needs_target() {
             Some(why) if target == Target::Script => {
@@ -261,11 +257,6 @@ async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Ta
             _ => What::Inline(Arc::clone(action)),
         },
         None => what(request, body)?,
-    };
-    let warning = match &what {
-        _ if has_limit || !target.is_many() => None,
-        What::Inline(action) => unstopped_batches(action),
-        What::Named(name) => request.ctx.handle().read(|state| unstopped_batches(state.action(name)?)),
     };
     let with = match &what {
         _ if given.is_empty() => rscaler_model::Arguments::new(),
@@ -291,7 +282,7 @@ async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Ta
         None => Command::StartRun(start),
     };
     let reply = request.submit(0, command).await?;
-    Ok(reply::warning(started(request, &reply).await?, warning.as_slice()))
+    started(request, &reply).await
 }
 
 /// Answers with the number of the new run. Waits until this peer knows the run as well.
@@ -393,15 +384,23 @@ fn only_inline(body: &RunRequest) -> impl Iterator<Item = (&'static str, bool)> 
 /// An action that is part of the request. The same rules apply to it as to a stored one.
 pub(crate) fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> Result<What, Problem> {
     let never = rscaler_types::Retry { on: Vec::new(), ..rscaler_types::Retry::default() };
+    let default_timeout = if kind.runs_script() {
+        rscaler_model::Action::SCRIPT_TIMEOUT
+    } else {
+        kind.content().timeout_default()
+    };
+    // Only a health check needs to know this. Other commands also start while peers are being upgraded.
+    let has_default_timeout = body.timeout.is_none() && body.health.is_some();
+    let batch = body.batch.unwrap_or(0);
     let action = Arc::new(rscaler_model::Action {
         kind,
-        timeout: body.timeout.unwrap_or(Span::secs(60)).into(),
+        timeout: body.timeout.map_or(default_timeout, Into::into),
         retry: body.retry.clone().unwrap_or(never).into(),
         on_executor_loss: OnExecutorLoss::Fail,
         spread: Spread {
             parallelism: body.parallelism.unwrap_or(0),
-            batch: body.batch.unwrap_or(0),
-            max_failures_percent: body.max_failures.unwrap_or(Percent(100)).0,
+            batch,
+            max_failures_percent: body.max_failures.unwrap_or(Percent::of_failures(batch)).0,
             canary: body.canary.unwrap_or(0),
             pause: body.batch_pause.map(Into::into).unwrap_or_default(),
             order: body.order.as_deref().map(read_order).unwrap_or_default(),
@@ -409,7 +408,7 @@ pub(crate) fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> 
         },
         parameters: Vec::new(),
         result: None,
-        script: Default::default(),
+        script: rscaler_model::ScriptOptions { has_default_timeout, ..Default::default() },
         peer_labels: Default::default(),
         ssh_profile: None,
     });

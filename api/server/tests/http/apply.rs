@@ -208,7 +208,7 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
     };
     for (document, warning) in [
         (format!("{{{playbook}, batch: 1}}"), Some("write `serial`")),
-        (format!("{{{playbook}, max_failures: 50%}}"), Some("write `max_fail_percentage`")),
+        (format!("{{{playbook}, max_failures: 50%}}"), None),
         (format!("{policy}, rules: [{total}]}}"), Some("is a total")),
         (format!("{policy}, rules: [{target}]}}"), None),
         (format!("{{{patch}: reboot}}"), None),

@@ -160,6 +160,21 @@ async fn etags_guard_reads_and_writes() {
 }
 
 #[tokio::test]
+async fn batches_that_a_patch_adds_stop_at_the_first_failure() {
+    let fixture = start().await;
+    let path = "/api/v1/actions/restart";
+    assert_eq!(fixture.put(path, json!({"type": "command", "script": "true"})).await.status, 201);
+    for (patch, limit) in [
+        (json!({"sudo": true}), "100%"),
+        (json!({"batch": 1}), "0%"),
+        (json!({"max_failures": "100%"}), "100%"),
+        (json!({"batch": 2}), "100%"),
+    ] {
+        assert_eq!(fixture.send(Method::PATCH, path, patch).await.json()["max_failures"], limit);
+    }
+}
+
+#[tokio::test]
 async fn a_patch_changes_what_it_names_and_nothing_else() {
     let fixture = start().await;
     fixture.seed().await;

@@ -11,8 +11,12 @@ use crate::documents::fields::same_fields;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommandAction {
-    /// The script to run on the host. It is run by `sh`, unless its first line names another program, such as `#!/bin/bash`.
+    /// The script to run on the host. It is run by bash, or else by `sh`, unless its first line names another program, such as `#!/usr/bin/python3`.
     pub script: Text,
+    /// Whether a shell script stops at the first failing command or unset variable. With `false`, it is run by `sh`, and
+    /// only its last command decides the result.
+    #[schema(default = true)]
+    pub strict: Option<bool>,
     /// The arguments of the script, which it finds in `$1`, `$2` and so on. Other users of the host may see them, so give
     /// passwords in `env`
     /// or `stdin`.
@@ -45,5 +49,5 @@ impl super::LongTexts for CommandAction {
 
 same_fields! {
     CommandAction { script: Text, args: Vec<Text>, env: BTreeMap<String, Text>, stdin: Option<Text>, sudo }
-    api_only { ssh_profile }
+    api_only { ssh_profile, strict }
 }

@@ -26,7 +26,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_model::{Kind, Leveled, Name, Spec, Spread};
+use rscaler_model::{Kind, Name, ScriptOptions, Spec, Spread};
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
@@ -217,8 +217,8 @@ pub struct ActionOptions {
     /// The values to ask for when the action starts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parameters: Vec<Parameter>,
-    /// The time limit on each host: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet, `add-node` and all that name a project, and 15m
-    /// for `deploy-node` and `remove-node`.
+    /// The time limit on each host: 1s to 24h. Empty: 1h for a command, Fabric, Ansible and Puppet, 5m for `add-node` and
+    /// `sync-project`, 15m for `deploy-node` and `remove-node`, and otherwise 60s.
     pub timeout: Option<Span>,
     /// Whether, how often and after which pause a failed task is retried.
     #[serde(default)]
@@ -241,12 +241,12 @@ pub struct ActionOptions {
     /// Which hosts come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
     #[schema(example = "-name")]
     pub order: Option<String>,
-    /// A health check script, run on each host after the action every two seconds. If it does not succeed within `timeout`, the task
-    /// fails. Then no further batch begins, unless `max_failures` allows a share below 100%.
+    /// A health check script, run on each host after the action every two seconds. If it does not succeed within `timeout`, or without one
+    /// within 60s (5m for Puppet and projects), the task fails. Then no further batch begins, unless `max_failures` allows a share below 100%.
     pub health: Option<Text>,
-    /// Stop starting the action on further hosts once more than this share of them has failed, such as `25%`.
-    #[serde(default)]
-    pub max_failures: Percent,
+    /// Stop starting the action on further hosts once more than this share of them has failed, such as `25%`. Empty: `0%` with `batch`,
+    /// so that the first failure stops it, and otherwise `100%`.
+    pub max_failures: Option<Percent>,
     /// The name of a variable in which later steps get what this action printed: at most 4 KiB of text, without the last line end. A
     /// host gets its own result, or else the common result if all hosts printed the same.
     #[schema(example = "version")]
@@ -289,10 +289,7 @@ impl Document for Action {
         }
         in_project::check(&self.of).map_err(|error| vec![error])?;
         let action = rscaler_model::Action::from(self);
-        // A field without an effect is an error only in a document that 0.1.0 could not have accepted. Other documents get
-        // a warning instead.
-        let is_newer = action.feature_level() >= rscaler_model::level::JOBS;
-        if is_newer && let Some((field, why)) = action.idle_field() {
+        if let Some((field, why)) = action.idle_field() {
             return Err(vec![FieldError::new(format!("/{field}"), why)]);
         }
         Ok(Fields::Ready(Spec::Action(Arc::new(action))))
@@ -323,9 +320,10 @@ pub enum ExecutorLoss {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Percent(pub u8);
 
-impl Default for Percent {
-    fn default() -> Self {
-        Percent(100)
+impl Percent {
+    /// The default of `max_failures`: batches stop at the first failure.
+    pub fn of_failures(batch: u32) -> Percent {
+        Percent(if batch > 0 { 0 } else { 100 })
     }
 }
 
@@ -358,7 +356,6 @@ impl PartialSchema for Percent {
         ObjectBuilder::new()
             .schema_type(Type::String)
             .pattern(Some("^[0-9]+ ?%$"))
-            .default(Some("100%".into()))
             .description(Some("A percentage."))
             .examples([serde_json::json!("25%")])
             .into()
@@ -371,11 +368,19 @@ impl From<Action> for rscaler_model::Action {
     fn from(action: Action) -> Self {
         let Typed { mut of, rest: options } = action;
         let ssh_profile = of.login_mut().and_then(Option::take);
+        let is_strict = matches!(&of, ActionKind::Command(command) if command.strict != Some(false));
         let kind: rscaler_model::ActionKind = of.into();
+        let has_default_timeout = options.timeout.is_none() && kind.runs_script();
+        // Without hosts, `batch` only limits how many runs are active at once.
+        let max_failures = Percent::of_failures(if kind.content().needs_node() { options.batch } else { 0 });
         let again_when_lost = options.on_executor_loss == ExecutorLoss::Retry
             || options.retry.on.contains(&RetryOn::Lost)
             || kind.content().is_harmless_twice();
-        let timeout = options.timeout.map_or(kind.content().timeout_default(), Duration::from);
+        let timeout = match options.timeout {
+            Some(timeout) => timeout.into(),
+            None if has_default_timeout => rscaler_model::Action::SCRIPT_TIMEOUT,
+            None => kind.content().timeout_default(),
+        };
         rscaler_model::Action {
             timeout: timeout.max(kind.content().timeout_min()),
             kind,
@@ -389,7 +394,7 @@ impl From<Action> for rscaler_model::Action {
             spread: Spread {
                 parallelism: options.parallelism,
                 batch: options.batch,
-                max_failures_percent: options.max_failures.0,
+                max_failures_percent: options.max_failures.unwrap_or(max_failures).0,
                 canary: options.canary.unwrap_or(0),
                 pause: options.batch_pause.map_or(Duration::ZERO, Into::into),
                 order: options.order.as_deref().map(read_order).unwrap_or_default(),
@@ -398,7 +403,7 @@ impl From<Action> for rscaler_model::Action {
             parameters: options.parameters.into_iter().map(Into::into).collect(),
             result: options.result,
             peer_labels: options.peer_labels,
-            script: rscaler_model::ScriptOptions::default(),
+            script: ScriptOptions { is_strict, has_default_timeout, ..ScriptOptions::default() },
         }
     }
 }
@@ -407,7 +412,7 @@ impl From<&rscaler_model::Action> for Action {
     fn from(action: &rscaler_model::Action) -> Self {
         let Spread { canary, pause, order, health, .. } = &action.spread;
         let options = ActionOptions {
-            timeout: Some(action.timeout.into()),
+            timeout: (action.short_timeout() == action.timeout).then(|| action.timeout.into()),
             retry: (&action.retry).into(),
             on_executor_loss: match action.on_executor_loss {
                 rscaler_model::OnExecutorLoss::Retry => ExecutorLoss::Retry,
@@ -415,7 +420,7 @@ impl From<&rscaler_model::Action> for Action {
             },
             parallelism: action.spread.parallelism,
             batch: action.spread.batch,
-            max_failures: Percent(action.spread.max_failures_percent),
+            max_failures: Some(Percent(action.spread.max_failures_percent)),
             canary: Some(*canary).filter(|nodes| *nodes > 0),
             batch_pause: (!pause.is_zero()).then(|| (*pause).into()),
             order: (*order != rscaler_model::Order::default()).then(|| {
@@ -433,6 +438,9 @@ impl From<&rscaler_model::Action> for Action {
         let mut of = ActionKind::from(&action.kind);
         if let Some(profile) = of.login_mut() {
             profile.clone_from(&action.ssh_profile);
+        }
+        if let ActionKind::Command(command) = &mut of {
+            command.strict = (!action.script.stops_at_failure()).then_some(false);
         }
         Typed { of, rest: options }
     }

@@ -29,13 +29,29 @@ fn an_action_reads_back_as_it_was() {
 }
 
 #[test]
+fn a_script_is_strict_has_an_hour_and_stops_its_batches_unless_it_says_otherwise() {
+    let rules = |fields: &str| {
+        let action = read(&format!("type: command, script: x{fields}")).unwrap();
+        let shown = serde_json::to_string(&Action::show(&action)).unwrap();
+        assert_eq!(read(&shown[1..shown.len() - 1]).as_ref(), Ok(&action));
+        let timeouts = [action.timeout, action.short_timeout()].map(|timeout| timeout.as_secs());
+        (action.script.stops_at_failure(), timeouts, action.spread.max_failures_percent)
+    };
+    assert_eq!(rules(""), (true, [3600, 60], 100));
+    assert_eq!(rules(", batch: 2"), (true, [3600, 60], 0));
+    assert_eq!(
+        rules(", batch: 2, max_failures: 100%, strict: false, timeout: 1h"),
+        (false, [3600, 3600], 100)
+    );
+}
+
+#[test]
 fn a_field_that_would_not_hold_is_refused_with_what_would() {
     let playbook = "type: ansible, playbook: x";
     let one_fab = "type: fabric, fabfile: x, tasks: [a], fab: one";
     for (action, more, pointer, advice) in [
         (playbook, "canary: 1, ssh_profile: a", "/canary", "`serial`"),
         (playbook, "health: x, ssh_profile: a", "/health", "`serial`"),
-        (playbook, "max_failures: 0%, ssh_profile: a", "/max_failures", "`max_fail_percentage`"),
         (playbook, "variables: {list: [a]}", "/variables/list", "`extra_vars`"),
         (playbook, "variables: {a: b}, extra_vars: {a: 1}", "/extra_vars", "keep one"),
         (playbook, "fab: one", "/fab", ""),

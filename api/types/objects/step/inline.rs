@@ -16,7 +16,6 @@ use super::Step;
 use crate::objects::counter::query::expression_error;
 use crate::{Argument, FieldError};
 
-const SCRIPT_TIMEOUT: Duration = Duration::from_secs(3600);
 const IF_REQUIRED: &str = "if-required";
 
 /// As whom a script runs: `true` for root, `false` for the user that logs in, or the name of a user.
@@ -148,9 +147,9 @@ impl Step {
         let user = if let Some(Sudo::User(user)) = &self.sudo { Some(user.clone()) } else { None };
         let sudo = user.is_some() || self.sudo == Some(Sudo::Root(true));
         Action {
-            timeout: SCRIPT_TIMEOUT,
+            timeout: Action::SCRIPT_TIMEOUT,
             parameters: self.with.iter().map(parameter_for).collect(),
-            script: ScriptOptions { is_inline: true, user, has_secret_result: false },
+            script: ScriptOptions { is_inline: true, user, ..ScriptOptions::default() },
             ..Action::of(ActionKind::Command(CommandAction { sudo, ..CommandAction::of(script) }))
         }
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{ActionContent, is_variable};
-use crate::{References, Summary, ValidationErrors, Value, stored};
+use crate::{References, Summary, ValidationErrors, Value, level, stored};
 
 const VALUES_MAX: usize = 256;
 const VALUE_BYTES_MAX: usize = 64 << 10;
@@ -32,21 +32,32 @@ impl CommandAction {
     }
 }
 
-/// The options that a step sets for the script of its action.
+/// The options for the script of an action.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct ScriptOptions {
-    /// Whether the step holds the script itself. A shell script then stops at the first failing command or unset variable.
+    /// Whether the step holds the script itself. It then gets all values of its job.
     pub is_inline: bool,
     /// If the action has `sudo`, the script runs as this user instead of root.
     pub user: Option<String>,
     /// Whether the script's output is sealed for later steps, and never shown.
     pub has_secret_result: bool,
+    /// Whether the script of a saved action is strict. That of a step always is.
+    #[since(level::STRICT_ACTIONS)]
+    pub is_strict: bool,
+    /// Whether nobody has chosen the action's timeout; see [`super::Action::short_timeout`].
+    #[since(level::STRICT_ACTIONS)]
+    pub has_default_timeout: bool,
 }
 
 impl ScriptOptions {
     /// A secret result is stored in a task file of this name until the run ends.
     pub const SECRET_RESULT: &str = "sealed-result";
+
+    /// Whether a shell script stops at the first failing command or unset variable.
+    pub fn stops_at_failure(&self) -> bool {
+        self.is_inline || self.is_strict
+    }
 
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
         errors.require(

@@ -85,12 +85,26 @@ pub struct Action {
     pub peer_labels: BTreeSet<String>,
     /// The values that it asks for when it is run.
     pub parameters: Vec<Parameter>,
-    /// The options for the script, which only a step can set.
+    /// The options for the script.
     #[since(level::ROLLOUTS)]
     pub script: ScriptOptions,
 }
 
 impl Action {
+    /// The default timeout of a user's script. An upgrade or a dump that is killed halfway does more harm than a long wait.
+    pub const SCRIPT_TIMEOUT: Duration = Duration::from_secs(3600);
+
+    /// The timeout for work that holds up other hosts, such as a health check or the update of a load balancer. It is
+    /// [`Action::SCRIPT_TIMEOUT`] only if a person has asked for that.
+    pub fn short_timeout(&self) -> Duration {
+        // A step may have replaced the timeout.
+        if self.script.has_default_timeout && self.timeout == Action::SCRIPT_TIMEOUT {
+            self.kind.content().timeout_default()
+        } else {
+            self.timeout
+        }
+    }
+
     /// An action of this kind that is tried once, on all nodes at the same time.
     pub fn of(kind: ActionKind) -> Action {
         let on_executor_loss =
@@ -268,7 +282,7 @@ pub trait ActionContent {
         false
     }
 
-    /// The timeout of an attempt if its options give none.
+    /// The timeout of an attempt if its options give none, unless [`Action::SCRIPT_TIMEOUT`] applies.
     fn timeout_default(&self) -> Duration {
         Duration::from_secs(60)
     }
@@ -297,6 +311,12 @@ impl ActionKind {
     /// Whether it may change the nodes on which it runs.
     pub fn works_on_nodes(&self) -> bool {
         self.content().needs_node() && !matches!(self, ActionKind::Verify(_))
+    }
+
+    /// Whether it runs a user's script, playbook or manifest on nodes.
+    pub fn runs_script(&self) -> bool {
+        use ActionKind::{Ansible, Command, Fabric, InProject, Puppet};
+        matches!(self, Command(_) | Fabric(_) | Puppet(_) | Ansible(_) | InProject(_))
     }
 
     /// Whether it adds or removes a node.

@@ -54,33 +54,25 @@ impl Action {
 
     /// Returns a field that has no effect because one process serves all hosts, together with advice on what to do instead.
     pub fn idle_field(&self) -> Option<(&'static str, &'static str)> {
-        self.idle_field_if(self.spread.batch > 0 && !self.kind.is_playbook())
+        let is_playbook = self.kind.is_playbook();
+        self.idle_field_if(self.spread.batch > 0 && !is_playbook)
+            .filter(|(field, _)| !is_playbook || *field != "max_failures")
     }
 
     pub(crate) fn idle_field_if(&self, has_batch: bool) -> Option<(&'static str, &'static str)> {
         let field = self.field_between_nodes(has_batch)?;
-        match field {
-            "max_failures" if self.kind.is_playbook() => {
-                Some((field, "Ansible decides when to stop: write `max_fail_percentage` in the play"))
-            }
-            _ if self.kind.is_playbook() => {
-                Some((field, "Ansible goes from host to host by itself: write `serial` in the play"))
-            }
-            _ if self.kind.fab() == Some(Fab::One) => Some((
-                field,
-                "one `fab` for all hosts can't do this: with `fab: each`, the hosts take turns and the field holds",
-            )),
-            _ => None,
+        if self.kind.is_playbook() {
+            return Some((field, "Ansible goes from host to host by itself: write `serial` in the play"));
         }
+        let advice = "one `fab` for all hosts can't do this: with `fab: each`, the hosts take turns and the field holds";
+        (self.kind.fab() == Some(Fab::One)).then_some((field, advice))
     }
 
-    /// Returns warnings about the fields that 0.1.0 accepted for a playbook but ignored.
-    pub fn playbook_warnings(&self) -> Vec<String> {
-        let serial = (self.kind.is_playbook() && self.spread.batch > 0).then(|| {
-            "`batch` is the `serial` of each play that has none, so `run_once` tasks run once per batch, later hosts have no facts yet, and a batch that fails ends the playbook: to choose otherwise, write `serial` in the play, where 0 means all hosts".to_string()
-        });
-        let idle = self.idle_field().map(|(field, advice)| format!("`{field}` has no effect. {advice}"));
-        serial.into_iter().chain(idle).collect()
+    /// Returns a warning about what `batch` means for a playbook.
+    pub fn playbook_warning(&self) -> Option<&'static str> {
+        (self.kind.is_playbook() && self.spread.batch > 0).then_some(
+            "`batch` is the `serial` of each play that has none, so `run_once` tasks run once per batch, and later hosts have no facts yet: to choose otherwise, write `serial` in the play, where 0 means all hosts",
+        )
     }
 
     /// Returns why the action can't run without a target, or `None` if its script may choose the hosts.

@@ -116,6 +116,11 @@ impl State {
         members.filter_map(|name| Some((name.clone(), self.node(name)?.hostname.clone()))).collect()
     }
 
+    /// Whether rscaler has started the run to update a load balancer.
+    pub fn updates_balancer(&self, run: &Run) -> bool {
+        runs::record_of(self, run).is_some()
+    }
+
     /// Returns the value of the variable `RSCALER_MEMBERS` for a step with this action. The variable is also set if a person runs a
     /// balancer's action for its cluster.
     pub(crate) fn members_for(&self, run: &Run, action: Option<&Name>) -> Option<String> {

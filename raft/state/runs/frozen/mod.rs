@@ -15,9 +15,18 @@ pub(super) fn rules(level: u16) -> &'static Rules {
         level::JOBS..level::ROLLOUTS => &BEFORE_ROLLOUTS,
         level::ROLLOUTS..level::PARSED_SCRIPTS => &BEFORE_PARSED_SCRIPTS,
         level::PARSED_SCRIPTS..level::GUARD => &BEFORE_GUARD,
+        level::GUARD..level::STRICT_ACTIONS => &BEFORE_STRICT_ACTIONS,
         _ => &TODAY,
     }
 }
+
+/// A job fails at a playbook with `max_failures`.
+const BEFORE_STRICT_ACTIONS: Rules = Rules {
+    refused_field: |state, action, run| {
+        state.job_of(run.id).and_then(|_| action.idle_field_of_lenient_peers())
+    },
+    ..TODAY
+};
 
 /// Every host in service counts as serving, and the last one is drained.
 /// A run that waits keeps its batch.
@@ -39,7 +48,7 @@ const BEFORE_GUARD: Rules = Rules {
     rejoin_batch: |_, _, _| None,
     may_undrain: |_, _, _| true,
     change_kept_by_retry: |_, _| None,
-    ..TODAY
+    ..BEFORE_STRICT_ACTIONS
 };
 
 fn batch_to_drain(state: &State, mut waiting: Vec<Name>, size: usize, is_canary: bool) -> Vec<Name> {

@@ -1,4 +1,4 @@
-//! Objects that need a person: disowned machines, moved size limits, a full configuration, blocked schedules, and
+//! Objects that need a person: disowned machines, moved size limits, a full configuration, blocked or late schedules, and
 //! inventories and named servers that can't be followed.
 
 use std::collections::BTreeMap;
@@ -24,6 +24,8 @@ pub struct Objects {
     pub bytes: u64,
     pub bytes_max: u64,
     pub schedules: Vec<BusySchedule>,
+    /// The schedules whose last time got no run, because that would have been too late.
+    pub late_schedules: Vec<Name>,
     pub inventories: Vec<Inventory>,
     pub unfollowed: Vec<UnfollowedServer>,
 }
@@ -93,6 +95,9 @@ pub fn find(objects: &Objects) -> Vec<Issue> {
         issues.push(
             Issue::new(Cause::ScheduleBlocked { run: schedule.run }).about(Kind::Schedule, &schedule.name),
         );
+    }
+    for name in &objects.late_schedules {
+        issues.push(Issue::new(Cause::ScheduleTooLate).about(Kind::Schedule, name));
     }
     for inventory in &objects.inventories {
         issues.extend(

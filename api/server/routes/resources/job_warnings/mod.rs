@@ -16,8 +16,8 @@ use rscaler_model::{
 
 pub(super) use self::automatic::of_schedule_or_trigger;
 use self::placement::PlacedJob;
+pub(crate) use self::placement::of_start;
 pub(super) use self::placement::of_unchanged;
-pub(crate) use self::placement::{of_start, unstopped_batches};
 pub(crate) use self::runs::{failing_balancer, of_retry, of_run};
 use super::consequences::Future;
 use crate::routes::runs::rollout_warnings::with_any_numbers;
@@ -58,9 +58,8 @@ impl<'a> Future<'a> {
         let action = self.with_script(action);
         let mut warnings = Vec::from_iter(rolling_reboot(&action));
         let mut steps = self.all(Kind::Job).filter_map(Spec::get::<Job>).flat_map(|job| &job.steps);
-        // Give these warnings only if no job uses the action. In a job, they depend on the job's own pace and parameters.
+        // Give this warning only if no job uses the action. In a job, it depends on the job's parameters.
         if !steps.any(|step| step.named() == Some(name)) {
-            warnings.extend(unstopped_batches(&action));
             warnings.extend(templates::warning(&action, &[]));
         }
         for (job_name, object) in self.state.objects_of(Kind::Job) {

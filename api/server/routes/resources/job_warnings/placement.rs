@@ -154,9 +154,6 @@ impl<'a> PlacedJob<'a> {
             warnings.extend(self.all_at_once(step));
         }
         warnings.extend(self.other_clusters(position));
-        if step.part == StepPart::Once && step.target.is_many() {
-            warnings.extend(unstopped_batches(step.action));
-        }
         warnings.extend(self.ignored_parameters(step));
         warnings.extend(step.written.and_then(|written| self.literal_variable(written)));
         warnings
@@ -336,17 +333,6 @@ fn is_work_on_hosts(step: &PlacedStep<'_>) -> bool {
 
 fn uses_run_cluster(steps: &[PlacedStep<'_>]) -> bool {
     steps.iter().any(|step| step.target.needs_run_cluster())
-}
-
-/// Warns that an action's `batch` continues after a failure, unlike the `batch` of a job. Fabric and Ansible actions get no warning,
-/// because these tools stop by themselves.
-pub(crate) fn unstopped_batches(action: &Action) -> Option<String> {
-    let spread = &action.spread;
-    let goes_on = spread.batch > 0 && spread.max_failures_percent == 100 && spread.health.is_none();
-    (goes_on && tool_source(action).is_none()).then(|| {
-        "the action's `batch` goes on after failures: add `max_failures: 0%` to stop at the first, or use a job with `batch`"
-            .to_string()
-    })
 }
 
 /// Returns the text of an action's playbook or Fabric script, or an empty string if the action does not contain that text itself.

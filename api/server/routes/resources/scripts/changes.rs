@@ -156,8 +156,8 @@ fn of_starts<'a>(future: &Future<'a>, spec: &'a Spec) -> Vec<Question> {
     questions.retain(|question| {
         let webhook_lacks_it =
             job.webhook.as_ref().is_some_and(|webhook| !webhook.with.contains_key(&question.variable));
-        // Always check the script of a saved action here, because no start would be refused for it.
-        webhook_lacks_it || question.script.saved_action.is_some()
+        // Always check a lenient script here, because no start would be refused for it.
+        webhook_lacks_it || !question.script.is_strict()
     });
     questions
 }

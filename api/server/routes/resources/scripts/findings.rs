@@ -51,8 +51,8 @@ impl Examiner {
 
 fn finding(question: &Question, usage: Usage) -> Option<Finding> {
     let hazard = question.hazard;
-    // A step's own script runs with `set -u`, and so stops at a plain test, perhaps after it has changed a host.
-    let harmful = if question.script.saved_action.is_some() { Use::Unguarded } else { Use::Tested };
+    // A strict script runs with `set -u`, and so stops at a plain test, perhaps after it has changed a host.
+    let harmful = if question.script.is_strict() { Use::Tested } else { Use::Unguarded };
     let is_real = match hazard {
         Hazard::SharedParameter => usage.has_default,
         Hazard::UndeclaredSecret => usage.if_unset >= Use::Tested,

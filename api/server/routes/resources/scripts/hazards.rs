@@ -47,6 +47,10 @@ pub(super) struct Script {
 }
 
 impl Script {
+    pub(super) fn is_strict(&self) -> bool {
+        self.action.script.stops_at_failure()
+    }
+
     /// Returns the text of the script. It is empty if the script is a secret.
     pub(super) fn text(&self) -> Cow<'_, str> {
         match (&self.file, &self.action.kind) {
@@ -157,8 +161,9 @@ pub(super) fn empty_parameters<'a>(future: &Future<'a>, job: &'a Job, with: &Arg
                 continue;
             }
             let hazard = if is_given { Hazard::EmptyParameter } else { Hazard::UnsetParameter };
-            let is_in_step = step.script.saved_action.is_none() && step.script.file.is_none();
-            let refuses = is_in_step && (is_given || !all_results.contains(name.as_str()));
+            let refuses = step.script.is_strict()
+                && step.script.file.is_none()
+                && (is_given || !all_results.contains(name.as_str()));
             questions.push(Question { refuses, ..step.question(hazard, name) });
         }
     }

@@ -24,7 +24,7 @@ const KINDS_WITH_STEPS: [Kind; 5] =
 /// Returns the warnings for the start of a job.
 ///
 /// # Errors
-/// A step's own script needs a parameter that the start leaves empty.
+/// A strict script needs a parameter that the start leaves empty.
 pub(crate) async fn check_start(handle: &Handle, start: &StartJob) -> Result<Vec<String>, Problem> {
     let examiner = Examiner::start();
     let mut warnings = Vec::new();

@@ -108,7 +108,7 @@ async fn apply_the_plan_and_the_start_warn_of_the_same_steps() {
         ("script: tag, with: {tag: v$shard}", Some("does not replace")),
         ("action: play", Some("parameter `shard`:")),
         ("action: play-shard", None),
-        ("action: in-turns, target: {cluster: db}", Some("goes on after failures")),
+        ("action: in-turns, target: {cluster: db}", None),
         ("script: migrate, target: {labels: old=yes}", None),
     ] {
         let saved = save(&fixture, step).await.text();

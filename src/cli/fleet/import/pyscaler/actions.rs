@@ -129,7 +129,7 @@ fn fields(
 ) -> Result<Value, ActionError> {
     if let Some(local) = fixture.local_scripts.get(&id) {
         let script = format!("#!/bin/bash -l\n{}\n", local.script);
-        return Ok(json!({"type": "command", "script": script, "max_failures": "0%"}));
+        return Ok(json!({"type": "command", "script": script, "strict": false, "max_failures": "0%"}));
     }
     if let Some(distributed) = fixture.distributed_scripts.get(&id) {
         let tasks = tasks(&distributed.command_line)?;

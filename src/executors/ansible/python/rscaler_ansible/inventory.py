@@ -39,7 +39,7 @@ def adapt(nodes, job):
         excluded.clear()
         foreign.clear()
         listed = match_hosts(manager, nodes, os.path.dirname(job["playbook"]), excluded, job)
-        added = add_nodes(manager._inventory, nodes, listed, job["is_project"], job["has_target"])
+        added = add_nodes(manager._inventory, nodes, listed, job["is_project"], job["has_target"], job["batches"])
         clusters = {node.cluster for node in nodes.of_step}
         excluded.update(host for host, node in nodes.of_host.items() if node not in nodes.of_step)
         # Templates often ask all hosts for their facts, and nobody gathers those of other clusters.
@@ -126,7 +126,7 @@ class ReadableFiles(DataLoader):
             return super().load_from_file(*arguments, **options)
 
 
-def add_nodes(inventory, nodes, listed, is_project, has_target):
+def add_nodes(inventory, nodes, listed, is_project, has_target, batches):
     """Adds the nodes that the project does not list, and puts nodes into the groups of their clusters and labels."""
     own_groups = set(inventory.groups)
     # If a project lists hosts, it takes further nodes only into groups that it has left for them.
@@ -143,7 +143,7 @@ def add_nodes(inventory, nodes, listed, is_project, has_target):
             inventory.add_host(node.name, "all")
             nodes.assign(node.name, node)
             added.append(node)
-        elif node.is_target and has_target:
+        elif has_target and (node.is_target or node.name in batches):
             left_out.append(node)
     for host, node in nodes.of_host.items():
         if node in listed:
@@ -156,13 +156,10 @@ def add_nodes(inventory, nodes, listed, is_project, has_target):
             if group not in inventory.hosts:
                 inventory.groups[inventory.add_group(group)].add_host(inventory.hosts[host])
     if left_out:
-        text = (
+        raise AnsibleError(
             f"the project's inventory does not have {listing(node.name for node in left_out)}: "
             f"list each by its name or hostname, or declare the empty group `{left_out[0].cluster}`"
         )
-        if nodes.of_step.isdisjoint(nodes.of_host.values()):
-            raise AnsibleError(text)
-        Display().warning(text)
     return added
 
 

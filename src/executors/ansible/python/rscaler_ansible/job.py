@@ -8,7 +8,7 @@ The peer sends it as
                 "user": "deploy", "is_target": true, "sudo_password": null}],
      "is_test": false, "check": false, "diff": true, "tags": ["web"], "skip_tags": [], "variables": {"version": "2.5"},
      "literals": {"version": "2.6"}, "environment": {"RSCALER_RUN": "7"}, "vault_password": null, "forks": 20,
-     "batch": 0, "batches": ["web01", "web02"], "has_target": true, "names_login": false, "is_job": false,
+     "batch": 0, "max_failures": 100, "batches": ["web01", "web02"], "has_target": true, "names_login": false, "is_job": false,
      "results": {"values": {"release": "r42"}, "missing": {"port": "why"}, "by_node": {"port": {"web01": "81"}}}}
 
 Ansible starts in `directory`, which is a copy for this job. `literals` are variables in which `{{ }}` is not evaluated.

@@ -29,6 +29,8 @@ def run(job, control):
         targets.require_choice(nodes)
     if job["batch"]:
         targets.use_batches(job["batch"])
+    if job["max_failures"] < 100:
+        targets.limit_failures(job["max_failures"], len(own))
     variables.adapt(nodes)
     vault.adapt(job["vault_password"])
     questions.use(control.ask)

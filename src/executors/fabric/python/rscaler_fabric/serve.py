@@ -38,25 +38,28 @@ def run(adapter):
     # Otherwise each job would copy the memory of all modules when it collects garbage.
     gc.freeze()
     requests = sys.stdin.buffer.raw
-    # The ids of the job and its process, by a file that select() reports when the process has ended.
+    # The ids of the jobs, by their processes.
     running = {}
+    # A byte arrives here when a child has ended. Not every build of Python has os.pidfd_open().
+    ended, wakeup = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+    signal.signal(signal.SIGCHLD, lambda *_: None)
+    signal.set_wakeup_fd(wakeup, warn_on_full_buffer=False)
     at_start = shared_state()
     while True:
-        for file in select.select([requests, *running], [], [])[0]:
+        for file in select.select([requests, ended], [], [])[0]:
             if file is not requests:
-                name, process = running.pop(file)
-                os.close(file)
-                exit_code = end(process)
-                is_clean = kill_leftovers({process for _, process in running.values()}) and shared_state() == at_start
-                print(json.dumps({"ended": {"id": name, "exit_code": exit_code, "is_clean": is_clean}}), flush=True)
+                os.read(ended, 4096)
+                for process in [it for it in running if os.waitid(os.P_PID, it, os.WEXITED | os.WNOHANG | os.WNOWAIT)]:
+                    name, exit_code = running.pop(process), end(process)
+                    is_clean = kill_leftovers(set(running)) and shared_state() == at_start
+                    print(json.dumps({"ended": {"id": name, "exit_code": exit_code, "is_clean": is_clean}}), flush=True)
                 continue
             line = requests.readline()
             request = json.loads(line) if line else {}
             if "start" in request:
-                process = start(request["start"], adapter)
-                running[os.pidfd_open(process)] = request["start"]["id"], process
+                running[start(request["start"], adapter, (ended, wakeup))] = request["start"]["id"]
                 continue
-            for name, process in running.values():
+            for process, name in running.items():
                 if not line or name == request["stop"]:
                     os.killpg(process, signal.SIGKILL)
             if not line:
@@ -82,11 +85,15 @@ def set_option(option, value):
     ctypes.CDLL(None).prctl(option, value)
 
 
-def start(request, adapter):
+def start(request, adapter, wakeup_pipe):
     process = os.fork()
     if process:
         os.setpgid(process, process)
         return process
+    signal.set_wakeup_fd(-1)
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    for file in wakeup_pipe:
+        os.close(file)
     # The process that started this job is the one that ends it.
     set_option(PR_SET_PDEATHSIG, signal.SIGKILL)
     # Without namespaces, the sandbox reads the paths of some system calls from this process's memory.

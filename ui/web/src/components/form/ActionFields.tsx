@@ -23,7 +23,9 @@ export function ActionFields({ fields, state, isNew }: { fields: Field[]; state:
   // An input must not move while somebody types into it.
   const [beganWithProject] = useState(Boolean(value["project"]));
   const onChange = (after: FormState["value"]) => {
-    const next = followed(value, after, isNew, isLed);
+    // Without batches, 100% is only the default. New batches must stop at the first failure.
+    const isDefault = !value["batch"] && value["max_failures"] === "100%" && Boolean(after["batch"]);
+    const next = followed(value, isDefault ? { ...after, max_failures: "0%" } : after, isNew, isLed);
     setLed(next.isLed);
     state.onChange(next.value);
   };
@@ -38,7 +40,7 @@ export function ActionFields({ fields, state, isNew }: { fields: Field[]; state:
         {...(isFabric
           ? {
               fields: fabricFields(known, value, beganWithProject),
-              foldTitle: `Timeout (${value["timeout"] ?? "1m"}), project and more options`,
+              foldTitle: `Timeout (${value["timeout"] ?? "1h"}), project and more options`,
             }
           : { fields: known })}
         state={{ ...state, errors, onChange }}

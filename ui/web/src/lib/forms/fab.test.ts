@@ -25,13 +25,3 @@ it("knows which shares of failures one fab can follow", () => {
     false,
   ]);
 });
-
-it("proposes a long timeout for Fabric only, and keeps one that was typed", () => {
-  const retyped = (before: Record<string, unknown>, type: string) =>
-    followed(before, { ...before, type }, true, false).value;
-  const fabric = retyped({ type: "command" }, "fabric");
-  expect(fabric["timeout"]).toBe("30m");
-  expect(retyped(fabric, "command")["timeout"]).toBeUndefined();
-  expect(retyped({ type: "command", timeout: "5s" }, "fabric")["timeout"]).toBe("5s");
-  expect(retyped({ ...fabric, timeout: "2h" }, "command")["timeout"]).toBe("2h");
-});

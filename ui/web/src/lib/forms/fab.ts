@@ -10,13 +10,10 @@ export function needsEach({ canary, batch, health, max_failures: failures }: Val
   return Number(canary) > 0 || Number(batch) > 0 || Boolean(health) || (share > 0 && share < 100);
 }
 
-/** The API's default of a minute would end a script while a person answers its prompts. */
-export const FABRIC_TIMEOUT = "30m";
-
-/** A new action. If it is one of Fabric, it gets a long timeout, and says how `fab` runs, so that nobody has to guess. */
+/** A new action. If it is one of Fabric, it says how `fab` runs, so that nobody has to guess. */
 export function withFab(action: Value): Value {
   return action["type"] === "fabric"
-    ? { fab: needsEach(action) ? "each" : "one", timeout: FABRIC_TIMEOUT, ...action }
+    ? { fab: needsEach(action) ? "each" : "one", ...action }
     : action;
 }
 
@@ -52,9 +49,7 @@ export function followed(
   isLed: boolean,
 ): { value: Value; isLed: boolean } {
   if (after["type"] !== "fabric") {
-    const { timeout, ...rest } = after;
-    const wasProposed = isNew && before["type"] === "fabric" && timeout === FABRIC_TIMEOUT;
-    return { value: wasProposed ? rest : after, isLed: false };
+    return { value: after, isLed: false };
   }
   const isRetyped = before["type"] !== "fabric";
   const value = isNew && isRetyped ? withFab(after) : after;

@@ -6,7 +6,7 @@ const RARE = [
   ..."batch batch_pause canary order health parallelism max_failures on_executor_loss peer_labels result retry labels ca".split(
     " ",
   ),
-  ..."command:ssh_profile command:args command:env command:stdin webhook:signing_key webhook:headers webhook:body email:subject email:body".split(
+  ..."command:ssh_profile command:strict command:args command:env command:stdin webhook:signing_key webhook:headers webhook:body email:subject email:body".split(
     " ",
   ),
 ];
@@ -36,14 +36,14 @@ const ONLY_WITH_PROJECT = { isFor: ({ project }: Record<string, unknown>) => Boo
 export const action: Hints = withRare(RARE, {
   type: {
     about: {
-      command: "Runs a shell script on each host.",
+      command: "Runs a shell script on each host. Its default timeout is 1h.",
       pause: "Waits between two steps.",
       "jmx-invoke": "Calls an operation in a JVM, such as a garbage collection.",
       copy: "Puts a stored file or a secret on each host.",
       fabric:
-        "Runs tasks of a Fabric script on the hosts. Its timeout includes the time that people take to answer its prompts.",
-      puppet: "Applies a Puppet manifest to each host. Its default timeout is 5m.",
-      ansible: "Runs an Ansible playbook for all hosts together. Its default timeout is 5m.",
+        "Runs tasks of a Fabric script on the hosts. Its timeout, by default 1h, includes the time that people take to answer its prompts.",
+      puppet: "Applies a Puppet manifest to each host. Its default timeout is 1h.",
+      ansible: "Runs an Ansible playbook for all hosts together. Its default timeout is 1h.",
       "add-node":
         "Adds a host to the cluster, after your own script has created its machine. Its default timeout is 5m.",
       "deploy-node":
@@ -55,6 +55,10 @@ export const action: Hints = withRare(RARE, {
     },
   },
   timeout: "Each attempt is stopped after this time, at most 24h. If empty, 60s, or the default of the type above.",
+  "command:strict": {
+    label: "Stop at a failure",
+    hint: "Whether a shell script stops at its first failing command or unset variable. If empty, it does.",
+  },
   batch: {
     ...NOT_FOR_PLAYBOOKS,
     label: "Batch size",
@@ -85,7 +89,7 @@ export const action: Hints = withRare(RARE, {
   max_failures: {
     ...NOT_FOR_PLAYBOOKS,
     label: "Failures allowed",
-    hint: "If more than this share of the hosts fails, such as 25%, the action starts on no further host.",
+    hint: "If more than this share of the hosts fails, such as 25%, the action starts on no further host. If empty, batches stop at the first failure.",
   },
   on_executor_loss: {
     label: "If its peer fails",

@@ -14,7 +14,7 @@ export const schedule: Hints = {
   notify: { label: "Notify", hint: "The receivers to notify if a run fails." },
   missed: {
     label: "Missed times",
-    hint: "Times at which the control plane was down. If empty, one run makes up for all of them.",
+    hint: "Times at which the control plane was down. If empty, one run makes up for them, unless it is over an hour late.",
     options: MISSED,
   },
   overlap: { label: "If the last run has not ended", hint: "If empty, that time is skipped.", options: OVERLAP },

@@ -42,7 +42,7 @@ it("repeats a rollout on the hosts that are not done, also after a rollback", ()
 
 it("fills the form with a command, unless the form would lose a part of it", () => {
   const filled = (more: object) => {
-    const details = { type: "command", script: "restart", timeout: "1m", batch: 2, max_failures: "0%", ...more };
+    const details = { type: "command", script: "restart", timeout: "1h", batch: 2, max_failures: "0%", ...more };
     const step = { action: null, target: "cluster", details };
     return filledForm(Object.assign({ cluster: "web", cause: { type: "person" } }, run(step)));
   };

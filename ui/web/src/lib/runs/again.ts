@@ -11,7 +11,7 @@ import { WIDE } from "./target";
 type Run = Schemas["Run"];
 
 /** The timeout of a command that gives none. */
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 3_600_000;
 
 /** The ways to repeat a run, by the labels of their buttons. */
 export const REPEAT = {

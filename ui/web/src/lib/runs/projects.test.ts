@@ -20,7 +20,6 @@ it("starts each script where a person would, and names its action after it", () 
       type: "fabric",
       path: "fabfile",
       tasks: ["db.migrate"],
-      timeout: "30m",
     },
     { name: "shop-web-servers", project: "shop", type: "ansible", path: "ops/plays/Web Servers.yml", directory: "ops" },
     { name: "shop-site", project: "shop", type: "puppet", path: "manifests/site.pp" },

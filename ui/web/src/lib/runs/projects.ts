@@ -1,6 +1,5 @@
 /** Makes actions from the scripts of a project. */
 
-import { FABRIC_TIMEOUT } from "../forms/fab";
 import { freeName } from "../triggers/names";
 
 interface File {
@@ -43,7 +42,7 @@ export function actionFor(project: string, script: Script, task: Task | undefine
   const what = task?.name ?? script.path.replace(/^.*\//, "").replace(/\.\w+$/, "");
   const name = freeName(`${project}-${what}`.toLowerCase().replace(/[^a-z0-9._-]+/g, "-"), taken);
   const action = { name, project, ...script };
-  return task ? withTask({ ...action, timeout: FABRIC_TIMEOUT }, task) : action;
+  return task ? withTask(action, task) : action;
 }
 
 /** A Fabric action that also runs `task`. It asks for the arguments that the task needs. */

@@ -41,7 +41,7 @@ export function Limits({ wanted, set, wrong }: Part) {
       )}
       <Fold title="Timeout and more options" isNeeded={RARE.some((key) => wanted[key] !== "")}>
         <div className="two">
-          <SpanField label="Timeout" placeholder="60s" {...text("timeout")} onChange={(timeout) => set({ timeout })} />
+          <SpanField label="Timeout" placeholder="1h" {...text("timeout")} onChange={(timeout) => set({ timeout })} />
           {isSpread(wanted) && (
             <>
               <NumberField label="Canaries that go first" {...count("canary")} />

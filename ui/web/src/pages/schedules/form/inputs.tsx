@@ -14,7 +14,7 @@ export interface Parts {
 
 /** The values that the API fills in. They are no reason to unfold their fields. */
 const USUAL: Record<string, unknown> = {
-  missed: "once",
+  missed: "recent",
   overlap: "skip",
   enabled: true,
   on_failure: "stop",
