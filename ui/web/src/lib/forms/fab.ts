@@ -12,9 +12,7 @@ export function needsEach({ canary, batch, health, max_failures: failures }: Val
 
 /** A new action. If it is one of Fabric, it says how `fab` runs, so that nobody has to guess. */
 export function withFab(action: Value): Value {
-  return action["type"] === "fabric"
-    ? { fab: needsEach(action) ? "each" : "one", ...action }
-    : action;
+  return action["type"] === "fabric" ? { fab: needsEach(action) ? "each" : "one", ...action } : action;
 }
 
 /** The fields of a Fabric action as its form shows them: its name, type, script and tasks, and all others folded. */

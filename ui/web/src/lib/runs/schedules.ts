@@ -6,7 +6,12 @@ import { parseSpan, spanText } from "../time";
 
 export type Schedule = Schemas["Schedule"];
 
-export const MISSED = { recent: "one run, unless it is over an hour late", once: "one run, however late", skip: "no run", all: "one run for each missed time" };
+export const MISSED = {
+  recent: "one run, unless it is over an hour late",
+  once: "one run, however late",
+  skip: "no run",
+  all: "one run for each missed time",
+};
 export const OVERLAP = { skip: "skip that time", queue: "wait for the running one", allow: "run at the same time" };
 
 /** When a schedule runs. A cron expression that has no simple wording is shown as it is. */
