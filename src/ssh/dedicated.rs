@@ -108,7 +108,7 @@ impl Connection {
     /// Returns whether all have ended. This needs Linux on the node, and a free session.
     pub fn end_programs<'a>(&'a self, sudo_password: Option<&'a Secret>) -> BoxFuture<'a, bool> {
         Box::pin(async move {
-            let script = super::end_programs::script(None, END_GRACE, sudo_password);
+            let script = super::exec::end_programs::script(None, END_GRACE, sudo_password);
             let ran = timeout(END_TIMEOUT, async {
                 let mut channel = self.open_channel(ChannelTarget::Session).await.ok()??;
                 channel.exec(false, "exec sh -s").await.ok()?;

@@ -17,7 +17,6 @@ mod channel;
 mod connection;
 mod dedicated;
 mod dial;
-mod end_programs;
 mod endpoint;
 mod error;
 mod handshake;

@@ -1121,6 +1121,10 @@ pub fn family() -> Vec<Entry> {
         ),
         entries("settings-with-chosen-limit", vec![Settings { is_keep_bytes_chosen: true, ..settings() }]),
         entries(
+            "script-of-strict-action",
+            vec![ScriptOptions { is_strict: true, has_default_timeout: true, ..ScriptOptions::default() }],
+        ),
+        entries(
             "token-with-creator",
             vec![Token { creator: Some("user/ada".to_string()), ..token(Role::Push) }],
         ),

@@ -13,11 +13,10 @@ use tracing::{Instrument, debug};
 
 use super::super::channel::{Event, Session};
 use super::super::connection::{ANSWER_TIMEOUT, Connection, Inner};
-use super::super::end_programs;
 use super::super::error::Error;
 use super::super::linger::{Linger, next_event};
 use super::start::Ready;
-use super::{CommandEnd, Finished, OutputPiece, Request, Running, Sudo, script, spare, start};
+use super::{CommandEnd, Finished, OutputPiece, Request, Running, Sudo, end_programs, script, spare, start};
 use rscaler_lease::awake;
 
 /// How many bytes of output can wait for the caller. Further output is dropped and becomes a gap.

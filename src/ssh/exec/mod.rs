@@ -16,12 +16,13 @@
 //! the script and writes its exit code into the marker, even if the connection is lost.
 //!
 //! The submodules: `script` has the shell code, `start` gets the node to "ready", `drive` does everything after that, `attach`
-//! reads the output of a command whose connection was lost, `end` ends it, `held` keeps its output on the node, `spare` opens a
+//! reads the output of a command whose connection was lost, `end` ends it, `end_programs` finds and ends all processes, `held` keeps its output on the node, `spare` opens a
 //! session in advance, and `unattended` becomes root for readings and evidence.
 
 mod attach;
 mod drive;
 mod end;
+pub(super) mod end_programs;
 mod fence;
 mod held;
 pub(crate) mod probe;

@@ -190,7 +190,7 @@ async fn json_documents_are_applied_too() {
 }
 
 #[tokio::test]
-async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_refused() {
+async fn a_document_that_may_well_be_wrong_gets_a_warning() {
     let fixture = start().await;
     fixture.seed().await;
     let playbook = "kind: action, name: site, type: ansible, playbook: '[]'";
@@ -204,7 +204,9 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
     let patches = "steps: [{action: patch}]}";
     let with_key = "steps: [{script: date, result: key, secret: true}, {action: patch}]}";
     let reading = |script: &str, dir: &str| {
-        format!("{{{patch}: '{script}'}}\n---\n{paced}, parameters: [{{name: dir{dir}}}], {patches}")
+        format!(
+            "{{{patch}: '{script}', strict: false}}\n---\n{paced}, parameters: [{{name: dir{dir}}}], {patches}"
+        )
     };
     for (document, warning) in [
         (format!("{{{playbook}, batch: 1}}"), Some("write `serial`")),

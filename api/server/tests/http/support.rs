@@ -306,7 +306,7 @@ pub(crate) const SEED: &str = r#"
 ---
 {kind: counter, name: queue, type: push, interval: 10s, unit: jobs, clusters: [web]}
 ---
-{kind: action, name: tidy, type: command, script: "echo tidy", args: [a, b], env: {MODE: soft}, timeout: 30s, retry: {attempts: 3}}
+{kind: action, name: tidy, type: command, script: "echo tidy", strict: false, args: [a, b], env: {MODE: soft}, timeout: 30s, retry: {attempts: 3}}
 ---
 kind: trigger
 name: busy
@@ -318,7 +318,7 @@ steps: [{action: tidy, target: firing-node}]
 ---
 {kind: job, name: clean, cluster: web, steps: [{action: tidy, target: cluster}]}
 ---
-{kind: schedule, name: nightly, cron: "0 3 1 1 *", enabled: false, steps: [{action: tidy, target: {labels: role=db}}]}
+{kind: schedule, name: nightly, cron: "0 3 1 1 *", enabled: false, missed: once, steps: [{action: tidy, target: {labels: role=db}}]}
 ---
 {kind: maintenance-window, name: upgrade, node: web02, from: "2026-01-01T00:00:00Z", to: "2026-01-01T01:00:00Z", reason: kernel}
 ---

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_model::{
-    Action, Argument, Arguments, Job, JobChoices, Kind, Name, OnExecutorLoss, ReleaseSource, Run, SourceKind,
-    ValidationErrors, check_job_values, matches_any,
+    Action, Argument, Arguments, Job, JobChoices, Kind, Name, OnExecutorLoss, ReleaseSource, Run,
+    ScriptOptions, SourceKind, ValidationErrors, check_job_values, matches_any,
 };
 
 use super::steps;
@@ -136,6 +136,7 @@ fn work_of(action: &Action) -> Action {
     Action {
         parameters: Vec::new(),
         timeout: Duration::ZERO,
+        script: ScriptOptions { is_strict: false, has_default_timeout: false, ..action.script.clone() },
         // Ignore the next two fields, because rscaler itself changes them when it creates a run.
         on_executor_loss: OnExecutorLoss::Fail,
         spread: action.careful_spread().unwrap_or_else(|| action.spread.clone()),

@@ -51,7 +51,7 @@ fn each_kind_of_object_becomes_a_document() {
         (
             "action",
             "clearcache",
-            json!({"type": "command", "script": "#!/bin/bash -l\nrm -rf /var/cache/shop/*\n", "timeout": "1m",
+            json!({"type": "command", "script": "#!/bin/bash -l\nrm -rf /var/cache/shop/*\n", "timeout": "1m", "strict": false,
                 "parallelism": 1, "max_failures": "0%"}),
         ),
         (

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Ends programs with all their processes: SIGTERM, and SIGKILL after a grace period. Exits with 0 if none is left, and otherwise
 # prints those that are. The caller sets these variables:
 #
@@ -7,6 +8,7 @@
 #   password  For sudo. It may be empty.
 #
 # A service stays: it has a session of its own, and has either lost its parent or let go of its standard streams.
+: "${group?}" "${shell?}" "${pauses?}" "${password?}"
 export LC_ALL=C
 groups=$group sessions='' outer='' server=''
 if [ -z "$group" ]; then
@@ -14,6 +16,7 @@ if [ -z "$group" ]; then
     # These have one process for each connection, and start each program in a session of its own. Others may have one for all users.
     case $name in sshd | sshd-session | dropbear) server=$PPID ;; *) exit 1 ;; esac
 elif read -r stat <"/proc/$group/stat"; then
+    # shellcheck disable=SC2086
     set -- ${stat##*) }
     # Any other session may be that of the server, with the programs of others in it.
     if [ "$4" = "$group" ]; then
