@@ -52,7 +52,7 @@ impl Discovery {
 
     fn cluster(&self) -> String {
         format!(
-            "{{kind: cluster, name: shop, follow: {{url: '{}', token: {TOKEN}, interval: 1s}}}}",
+            "{{kind: cluster, name: shop, follow: {{url: '{}', token: {TOKEN}, interval: 1s, keep_labels: [env, site]}}}}",
             self.url
         )
     }
@@ -209,7 +209,7 @@ async fn hosts_follow_the_real_ansible_inventory_on_a_control_host() {
         python::interpreter(&environment).display(),
         environment.display(),
     );
-    let follow = json!({"script": script, "node": "web00", "group": "eu", "interval": "1s"});
+    let follow = json!({"script": script, "node": "web00", "group": "eu", "interval": "1s", "keep_labels": ["rack", "region"]});
     plane.post("clusters", json!({"name": "shop", "follow": follow})).await.unwrap();
     let second = hosts(&plane, 2).await.remove(1);
     assert_eq!(second["hostname"], "127.9.8.2");

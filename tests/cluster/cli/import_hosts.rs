@@ -137,7 +137,7 @@ async fn imported_hosts_can_be_applied_and_run_commands() {
 
     for (arguments, node) in [
         ("ssh-config", "by-ssh"),
-        ("ansible-inventory inventory", "by-ansible"),
+        ("ansible-inventory inventory --label version,id,live", "by-ansible"),
         ("hosts hosts.csv", "by-csv"),
     ] {
         let (status, documents, printed) = home.run(arguments);
@@ -155,6 +155,11 @@ async fn imported_hosts_can_be_applied_and_run_commands() {
             assert!(stored.status.success(), "{line}: {stored:?}");
         }
         plane.apply(&documents);
+        assert!(
+            !plane.cli(&["run", "--node", node, "--", "true"]).status.success(),
+            "{node} is trusted unasked"
+        );
+        plane.cli_ok(&["host-keys", "scan", "--yes"]);
         assert!(plane.cli_ok(&["run", "--node", node, "--", "echo $((6 * 7))"]).contains("42"), "{node}");
     }
     let labels = &plane.cli_json(&["get", "node", "by-ansible"])["labels"];

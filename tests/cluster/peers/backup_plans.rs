@@ -259,7 +259,7 @@ async fn a_bucket_that_never_answers_holds_up_no_other_plan() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn on_a_terminal_a_dash_is_the_name_of_a_file() {
+async fn no_backup_is_written_to_a_terminal() {
     let plane = Plane::start(1).await;
     let own = plane.cli_command(&[]);
     let env = own.get_envs().filter_map(|(name, value)| Some((name, value?)));
@@ -268,6 +268,6 @@ async fn on_a_terminal_a_dash_is_the_name_of_a_file() {
     let output =
         terminal.args(["-qec", &line, "/dev/null"]).envs(env).current_dir(plane.path("")).output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success() && printed.contains("a file named `-`"), "{printed}");
-    plane.cli_ok(&["backup", "--verify", plane.path("-").to_str().unwrap()]);
+    assert!(!output.status.success() && printed.contains("redirect standard output"), "{printed}");
+    assert!(!plane.path("-").exists());
 }

@@ -101,7 +101,7 @@ async fn a_paused_copy_contacts_nothing_until_it_is_resumed() {
 #[ignore = "slow"]
 async fn a_recovered_control_plane_alerts_and_names_the_repairs_that_it_has_left_out() {
     let receiver = Counted::start().await;
-    let mut plane = Plane::start(1).await;
+    let mut plane = Plane::start(2).await;
     plane.apply(&format!(
         "
 - {{kind: cluster, name: web}}
@@ -112,7 +112,8 @@ async fn a_recovered_control_plane_alerts_and_names_the_repairs_that_it_has_left
 ",
         receiver.port
     ));
-    plane.peers[0].stop();
+    plane.get("triggers/long-queue?consistency=linearizable").await.unwrap();
+    plane.peers.iter_mut().for_each(|peer| peer.kill());
     plane.cli_ok(&["recover", "--yes", "--data-dir", plane.peers[0].data.to_str().unwrap()]);
     plane.peers[0].restart();
     plane.ready(0).await;

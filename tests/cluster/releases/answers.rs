@@ -70,7 +70,16 @@ pub(super) fn lost(path: &str, then: &Value, now: &Value) -> Vec<String> {
     match (then, now) {
         _ if then == now => Vec::new(),
         (Value::Object(fields), Value::Object(_)) => {
-            fields.iter().flat_map(|(name, then)| lost(&format!("{path}/{name}"), then, &now[name])).collect()
+            let is_migrated = has_got_keep_labels(then, now);
+            let kept =
+                fields.iter().filter(|(name, _)| !is_migrated || *name != "version" && *name != "updated");
+            kept.flat_map(|(name, then)| lost(&format!("{path}/{name}"), then, &now[name])).collect()
+        }
+        // The creation of an action lists all its fields, and so also the new one.
+        (Value::Array(_), Value::Array(changes))
+            if path.ends_with("/changes") && changes.iter().any(is_of_strict) =>
+        {
+            lost(path, then, &changes.iter().filter(|change| !is_of_strict(change)).cloned().collect())
         }
         (Value::Array(then), Value::Array(now))
             if path.ends_with("/items") || path.ends_with("/timeline") =>
@@ -101,10 +110,23 @@ pub(super) fn lost(path: &str, then: &Value, now: &Value) -> Vec<String> {
     }
 }
 
+fn is_of_strict(change: &Value) -> bool {
+    change["pointer"] == "/strict" && (change["before"] == false || change["after"] == false)
+}
+
+/// Whether this is a cluster that the upgrade has edited once, to list the labels of its inventory.
+fn has_got_keep_labels(then: &Value, now: &Value) -> bool {
+    let follow = &then["follow"];
+    follow.is_object()
+        && follow["keep_labels"].is_null()
+        && then["version"].as_u64().map(|old| old + 1) == now["version"].as_u64()
+}
+
 /// Most items of a list differ in their id, name or time. This is much cheaper than describing all their differences.
 fn has_numbers_and_strings_of(then: &Value, now: &Value) -> bool {
     let mut fields = then.as_object().into_iter().flatten();
-    fields.all(|(name, value)| !(value.is_number() || value.is_string()) || *value == now[name])
+    has_got_keep_labels(then, now)
+        || fields.all(|(name, value)| !(value.is_number() || value.is_string()) || *value == now[name])
 }
 
 #[test]

@@ -388,6 +388,7 @@ async fn a_peer_of_the_first_release_keeps_its_data_while_it_waits_for_others_an
     assert!(!data.join("conversion").exists());
     plane.peers[1].restart();
     plane.ready(1).await;
+    plane.cli_ok(&["resume"]);
     release.is_served_by(&plane, 1).await;
     release.works_in(&mut plane).await;
 }

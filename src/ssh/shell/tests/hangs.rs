@@ -71,7 +71,7 @@ os.posix_spawn("/bin/true", ["true"], {}, file_actions=[(os.POSIX_SPAWN_OPEN, 0,
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd, sudo, root"]
-async fn a_check_is_not_run_again_while_a_process_of_its_run_as_root_has_survived() {
+async fn a_run_as_root_leaves_no_process_after_its_time_limit() {
     let Some((sshd, user)) = with_own_user(Setup::default(), "ALL=(ALL) ALL") else { return };
     let (pool, _) = pool(quick_options());
     let endpoint = Arc::new(Endpoint { user: user.name, ..sshd.endpoint() });
@@ -86,11 +86,8 @@ async fn a_check_is_not_run_again_while_a_process_of_its_run_as_root_has_survive
     assert_eq!(output.end, CheckEnd::TimedOut);
     let pid: u32 = text(&output.stdout).trim().parse().unwrap();
 
-    let run = async || single.run(&connection, "true", 0, WAIT_MAX, CheckLimits::default()).await.unwrap();
-    let reason = run().await.unwrap_err().to_string();
-    assert!(reason.starts_with(&format!("process {pid} (sleep) ")), "{reason}");
-    send_signal(pid, "KILL");
-    until("the check to run again", WAIT_MAX, run).await;
+    assert!(!rscaler_test_support::sshd::is_alive(pid));
+    single.run(&connection, "true", 0, WAIT_MAX, CheckLimits::default()).await.unwrap().unwrap();
     pool.shutdown().await;
 }
 

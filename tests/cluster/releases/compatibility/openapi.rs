@@ -76,7 +76,11 @@ impl<'a> Comparison<'a> {
         let rank = |role: &Value| ["viewer", "operator", "admin"].iter().position(|known| role == known);
         let before = &old["x-role"];
         let now = &new["x-role"];
-        let is_lower = now.is_null() || rank(now).zip(rank(before)).is_some_and(|(now, before)| now < before);
+        // Each viewer may query, and each operator may push.
+        let is_included = now == "query" && rank(before).is_some() || now == "push" && rank(before) > Some(0);
+        let is_lower = now.is_null()
+            || is_included
+            || rank(now).zip(rank(before)).is_some_and(|(now, before)| now < before);
         if now != before && !is_lower {
             self.report(Flow::Request, place, &format!("now needs the role {now}"));
         }
