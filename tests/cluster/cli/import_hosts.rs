@@ -155,10 +155,8 @@ async fn imported_hosts_can_be_applied_and_run_commands() {
             assert!(stored.status.success(), "{line}: {stored:?}");
         }
         plane.apply(&documents);
-        assert!(
-            !plane.cli(&["run", "--node", node, "--", "true"]).status.success(),
-            "{node} is trusted unasked"
-        );
+        // The last host has the address of the one before it, whose key is recorded by then.
+        assert_eq!(plane.cli(&["run", "--node", node, "--", "true"]).status.success(), node == "by-csv");
         plane.cli_ok(&["host-keys", "scan", "--yes"]);
         assert!(plane.cli_ok(&["run", "--node", node, "--", "echo $((6 * 7))"]).contains("42"), "{node}");
     }

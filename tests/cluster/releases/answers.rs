@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use rscaler_test_support::plane::{Plane, STARTING};
 use rscaler_test_support::wait::until;
+use rscaler_types::Size;
 
 /// A release has hundreds of answers, and each linearizable read waits until the leader has heard from a majority.
 const CONCURRENT_READS: usize = 16;
@@ -48,7 +49,23 @@ pub(super) async fn lost_at(plane: &Plane, place: usize, path: &str, then: &Valu
     if !path.starts_with("events") {
         reword(&mut expected);
     }
+    if path == "settings" {
+        follow_disks(&mut expected, &now);
+    }
     lost(path, &expected, &now)
+}
+
+/// The leader edits the settings when it raises `keep_bytes` for this machine's disk, or notes that a person has chosen it.
+fn follow_disks(settings: &mut Value, now: &Value) {
+    let limit = |settings: &Value| settings["keep_bytes"].as_str().map(|text| text.parse::<Size>().unwrap());
+    if limit(settings).is_some()
+        && limit(now) >= limit(settings)
+        && now["version"].as_u64() > settings["version"].as_u64()
+    {
+        for field in ["keep_bytes", "version"] {
+            settings[field] = now[field].clone();
+        }
+    }
 }
 
 /// Replaces the sentences that [`REWORDED`] lists.

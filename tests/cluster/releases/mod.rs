@@ -86,6 +86,7 @@ fn beyond_safe_defaults(change: &Value) -> Option<Value> {
     let all = change["diff"].as_array().cloned().unwrap_or_default();
     let mut others = all.clone();
     others.retain(|field| !defaults.contains(&json!([field["pointer"], field["before"], field["after"]])));
+    others.retain(|field| field["pointer"] != "/follow/keep_labels" || !field["after"].is_null());
     let is_explained = change["effect"] == "unchanged" || !all.is_empty() && others.is_empty();
     (!is_explained).then(|| json!([change["name"], others]))
 }

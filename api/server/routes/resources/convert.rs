@@ -112,7 +112,7 @@ pub(super) async fn prepare(
     seed: Option<Seed>,
     beside: &[Wanted],
 ) -> Result<Prepared, Problem> {
-    match fields {
+    let mut prepared = match fields {
         Fields::Ready(spec) => {
             check_parse(&spec, existing)?;
             let overlap = spec.get::<Counter>().and_then(|counter| overlap_of(ctx, beside, name, counter));
@@ -132,7 +132,13 @@ pub(super) async fn prepare(
         Fields::Secret(secret) => secret::prepare(ctx, name, secret, existing),
         Fields::User(user) => user::prepare(ctx, name, user, existing).await,
         Fields::Token(token) => token::prepare(ctx, name, &token, existing, seed),
+    }?;
+    if let Some(existing) = existing {
+        ctx.handle().read(|state| {
+            super::new_defaults::keep_until_upgraded(state, &existing.spec, &mut prepared.spec)
+        });
     }
+    Ok(prepared)
 }
 
 /// Reads and checks a document as if it were saved, for a test. It may keep the credentials of the stored object of its name.

@@ -1,6 +1,6 @@
 //! The leader's loop that gives the objects of earlier releases today's defaults, after an upgrade or a restore.
 //!
-//! No document can store the earlier forms any more, so each update is needed only once.
+//! After the upgrade, no document can store the earlier forms, so each update is needed only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -132,6 +132,17 @@ fn creators(state: &State) -> BTreeMap<Name, String> {
         state.object(Kind::Token, name).is_some_and(|token| !rscaler_access::caller::is_login(token))
     });
     creators
+}
+
+/// Lets an inventory keep all its labels through an edit during the upgrade, because those in use are only listed afterwards.
+pub(super) fn keep_until_upgraded(state: &State, before: &Spec, after: &mut Spec) {
+    let old = before.get::<Cluster>().and_then(|cluster| cluster.inventory.as_ref());
+    if state.level_in_log() < level::NARROW_ROLES
+        && old.is_some_and(|inventory| inventory.keep_labels.is_empty())
+        && let Spec::Cluster(Cluster { inventory: Some(inventory), .. }) = after
+    {
+        inventory.keep_labels.retain(|label| label != FollowedInventory::ONLY_GROUPS);
+    }
 }
 
 /// Warns if an edit of `keep_labels` takes labels from the hosts that selectors, grants or routes use.

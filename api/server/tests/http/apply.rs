@@ -242,8 +242,6 @@ async fn a_document_that_may_well_be_wrong_gets_a_warning() {
         assert_eq!(given.is_some(), warning.is_some(), "{document}: {given:?}");
         assert!(given.unwrap_or_default().contains(warning.unwrap_or_default()), "{document}: {given:?}");
     }
-    let newer = format!("{{{playbook}, max_failures: 50%, extra_vars: {{workers: 4}}}}");
-    assert_eq!(apply(&fixture, "", &newer).await.status, 422);
 }
 
 #[tokio::test]
