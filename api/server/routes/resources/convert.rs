@@ -134,9 +134,7 @@ pub(super) async fn prepare(
         Fields::Token(token) => token::prepare(ctx, name, &token, existing, seed),
     }?;
     if let Some(existing) = existing {
-        ctx.handle().read(|state| {
-            super::new_defaults::keep_until_upgraded(state, &existing.spec, &mut prepared.spec)
-        });
+        super::new_defaults::keep_until_upgraded(&existing.spec, &mut prepared.spec);
     }
     Ok(prepared)
 }

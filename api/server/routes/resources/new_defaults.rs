@@ -64,6 +64,10 @@ async fn update_all(handle: &Handle) -> bool {
         match handle.submit(Actor::Peer(handle.local()), Command::Configure(vec![change])).await {
             Ok(_) => info!(%kind, %name, "updated to the defaults of this version"),
             Err(SubmitError::Rejected(rejection)) => {
+                // Somebody may have edited it meanwhile.
+                is_done &= handle.read(|state| {
+                    state.object(kind, &name).is_none_or(|now| now.meta.version == object.meta.version)
+                });
                 warn!(%kind, %name, ?rejection, "could not get the defaults of this version")
             }
             Err(_) => is_done = false,
@@ -135,10 +139,9 @@ fn creators(state: &State) -> BTreeMap<Name, String> {
 }
 
 /// Lets an inventory keep all its labels through an edit during the upgrade, because those in use are only listed afterwards.
-pub(super) fn keep_until_upgraded(state: &State, before: &Spec, after: &mut Spec) {
+pub(super) fn keep_until_upgraded(before: &Spec, after: &mut Spec) {
     let old = before.get::<Cluster>().and_then(|cluster| cluster.inventory.as_ref());
-    if state.level_in_log() < level::NARROW_ROLES
-        && old.is_some_and(|inventory| inventory.keep_labels.is_empty())
+    if old.is_some_and(|inventory| inventory.keep_labels.is_empty())
         && let Spec::Cluster(Cluster { inventory: Some(inventory), .. }) = after
     {
         inventory.keep_labels.retain(|label| label != FollowedInventory::ONLY_GROUPS);
