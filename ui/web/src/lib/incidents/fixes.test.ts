@@ -13,7 +13,7 @@ it("chooses a fix by the check and the cause, whatever the message says", () => 
   expect(fix("receivers", "")).toBe("/notifications");
   expect(fix("checks", "unit-missing")).toBe("/admin/counters/a%20b");
   expect(fix("scaling", "")).toBeUndefined();
-  expect(fix("backups", "keyring")).toBeUndefined();
+  expect(fix("backups", "keyring")).toBe("/peers");
 });
 
 it.each([
