@@ -27,10 +27,10 @@ async fn until_open(plane: &Plane, servers: &[&str]) {
         let summaries = Vec::from_iter(
             open.as_array().unwrap().iter().filter_map(|incident| incident["summary"].as_str()),
         );
-        // A reading may still see the process of a server that is stopping.
+        // A reading may still see the process of a server that is stopping, or lose its connection to it.
         let has_incident = |server: &&str| {
-            let reasons =
-                ["is not running", "refuses connections"].map(|reason| format!("Redis {server} {reason}"));
+            let reasons = ["is not running", "refuses connections", "does not answer: Error: "]
+                .map(|reason| format!("Redis {server} {reason}"));
             summaries.iter().any(|summary| reasons.iter().any(|reason| summary.contains(reason)))
         };
         if summaries.len() == servers.len() && servers.iter().all(has_incident) { Ok(()) } else { Err(open) }
