@@ -4,8 +4,8 @@
 //! both the job and clusters is checked against the start instead: against its cluster, and the targets of the steps that will run.
 
 use rscaler_command::StartJob;
-use rscaler_model::{Arguments, JobChoices, Kind, Name, Place, Run, matches_any};
-use rscaler_state::release_reuse::{self, JobEdit};
+use rscaler_model::{Argument, Arguments, JobChoices, Kind, Name, Place, Run, matches_any};
+use rscaler_state::release_reuse::{self, JobEdit, values_of, work_of};
 use rscaler_state::{State, StepPreview, releases};
 use rscaler_types::{Problem, ResourceRef};
 
@@ -103,10 +103,34 @@ pub(crate) fn check_earlier_run(state: &State, run: &Run) -> Result<(), Problem>
         return check_earlier_release(state, &job.choices, &job.with);
     }
     check_reference(state, &job.name, &job.choices)?;
-    match release_reuse::edit_of_actions(state, run) {
+    match edit_of_actions(state, run) {
         Some(edit) => Err(outdated(&format!("run {}", run.id), &edit)),
         None => Ok(()),
     }
+}
+
+/// How the stored actions of a job's run have changed since it began. A retry is refused anyway if the job itself has changed.
+fn edit_of_actions(state: &State, run: &Run) -> Option<JobEdit> {
+    let choices = &run.job.as_ref()?.choices;
+    for step in run.steps.iter().filter(|step| !step.is_inner) {
+        let Some((name, earlier)) = step.action.as_ref().zip(state.plan(&step.plan)) else { continue };
+        let edited = JobEdit::Step(name.to_string());
+        let Some(present) = state.action(name) else { return Some(edited) };
+        let chosen = choices.applied_to(present);
+        if !earlier.kind.changes_machines() && work_of(chosen.as_ref().unwrap_or(present)) != work_of(earlier)
+        {
+            return Some(edited);
+        }
+        let values = values_of(earlier, &step.with);
+        for parameter in &present.parameters {
+            if let Some(Argument::Text(value)) = values.get(&parameter.name)
+                && let Err(why) = parameter.accept(value)
+            {
+                return Some(JobEdit::Values(format!("`{}`: {why}", parameter.name)));
+            }
+        }
+    }
+    None
 }
 
 /// Refuses a ref that the job's `refs` do not name, unless all git projects of the job have it as their own. Anybody may have written
@@ -133,21 +157,27 @@ fn check_earlier_release(state: &State, choices: &JobChoices, values: &Arguments
     let Some(source) = &choices.source else { return Ok(()) };
     let entry = releases::entry(state, &source.cluster, source.number);
     let entry = entry.ok_or_else(|| Problem::not_found("release", source.number))?;
-    match release_reuse::edit_since(state, &entry, source.kind, values) {
-        Some(edit) => {
-            Err(outdated(&format!("release {} of cluster `{}`", source.number, source.cluster), &edit))
-        }
-        None => Ok(()),
+    let subject = format!("release {} of cluster `{}`", source.number, source.cluster);
+    if state
+        .job(&entry.release.job)
+        .is_some_and(|job| !crate::release_refs::allows_reference(state, job, &entry))
+    {
+        return Err(beyond_grant(&subject, "is not known to come from a ref that the job allows"));
     }
+    release_reuse::edit_since(state, &entry, source.kind, values)
+        .map_or(Ok(()), |edit| Err(outdated(&subject, &edit)))
 }
 
 fn outdated(subject: &str, edit: &JobEdit) -> Problem {
     let why = match edit {
         JobEdit::Values(detail) => format!("has a value that the job no longer allows ({detail})"),
-        JobEdit::Reference => "is not known to come from a ref that the job allows".to_string(),
         JobEdit::Steps => "has other steps than the job has now".to_string(),
         JobEdit::Step(title) => format!("is from before an edit of the job's step `{title}`"),
     };
+    beyond_grant(subject, &why)
+}
+
+fn beyond_grant(subject: &str, why: &str) -> Problem {
     Problem::forbidden(format!(
         "{subject} {why}. A grant for a job runs only what the job could run today: start the job with the version that you want, or ask an operator"
     ))

@@ -13,6 +13,7 @@ mod credentials;
 mod former;
 pub mod jobs;
 mod places;
+mod release_refs;
 mod shared;
 mod starter;
 

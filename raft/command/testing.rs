@@ -121,6 +121,7 @@ variants!(task_failures: TaskFailure {
     TaskFailure::FailedOn(_) => TaskFailure::FailedOn(vec![name("web02")]),
     TaskFailure::Cordoned => TaskFailure::Cordoned,
     TaskFailure::FalseBefore => TaskFailure::FalseBefore,
+    TaskFailure::MissingInput => TaskFailure::MissingInput,
 });
 variants!(machine_reports: MachineReport {
     MachineReport::Requested { .. } => MachineReport::Requested { token: "token".to_string() },

@@ -339,6 +339,7 @@ pub(crate) fn run() -> Run {
             target_template: None,
             on_rollback: None,
             has_recorded_result: false,
+            repairs: false,
         }],
         current: 0,
         state: RunState::Running,

@@ -46,6 +46,7 @@ impl Planned {
             target_template: None,
             on_rollback: None,
             has_recorded_result: false,
+            repairs: false,
         };
         Planned { step, action: Arc::clone(action), job: None, results: BTreeMap::new() }
     }
@@ -58,6 +59,7 @@ impl Planned {
         planned.step.part = step.part;
         planned.step.on_rollback = step.on_rollback;
         planned.step.has_recorded_result = step.has_recorded_result;
+        planned.step.repairs = step.repairs;
         planned.step.target_template.clone_from(&step.target_template);
         planned.with(step.with.clone())
     }

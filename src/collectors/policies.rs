@@ -8,7 +8,8 @@ use rscaler_command::Command;
 use rscaler_handle::Handle;
 use rscaler_model::{Actor, Kind, Name, Timestamp};
 use rscaler_querier::Querier;
-use rscaler_state::{Expressions, State};
+use rscaler_querier::host_checks::{self, health};
+use rscaler_state::{Absence, Expressions, State};
 use tokio::task::{AbortHandle, JoinError, JoinSet};
 use tracing::{debug, error, instrument};
 
@@ -17,6 +18,8 @@ use super::evaluation::{Pass, QueryPermits, ScheduledWork, responsible_peer};
 
 /// How often the loop checks which policies are due.
 const PERIOD: Duration = Duration::from_millis(500);
+/// How often the health check is evaluated while a job waits for a host to pass it.
+const WHILE_AWAITED: Duration = Duration::from_secs(1);
 /// The longest that the expressions of one policy may take together.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -87,14 +90,40 @@ impl ScheduledWork for Policies {
 fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Expressions> {
     let peers: Vec<_> = state.sessions().map(|(peer, _)| peer).collect();
     let own = state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| {
-        let expressions =
+        let mut expressions =
             state.expressions_of(cluster).filter(|expressions| !expressions.texts.is_empty())?;
+        if !awaited_hosts(state, cluster).is_empty() {
+            expressions.interval = expressions.interval.min(WHILE_AWAITED);
+        }
         // Use the policy's name if there is one, because all peers must distribute policies alike, also during an upgrade.
         let name = state.policy_of(cluster).map_or(cluster, |(policy, _)| policy);
         (responsible_peer(&peers, name.as_str()) == Some(handle.local()))
             .then(|| (cluster.clone(), expressions))
     });
     own.collect()
+}
+
+/// The hosts that a job has returned to service, and that need a good reading of the health check for that.
+fn awaited_hosts(state: &State, cluster: &Name) -> Vec<Name> {
+    let mut hosts = Vec::from_iter(state.hosts_in_batches_of(cluster).cloned());
+    hosts.retain(|host| {
+        state.absences(host).iter().any(|absence| matches!(absence, Absence::Unproven | Absence::Unhealthy))
+    });
+    hosts
+}
+
+/// Has the health check's counters read on the awaited hosts, whatever their interval.
+async fn read_awaited_hosts(handle: &Handle, cluster: &Name, at: Timestamp) {
+    let hosts = handle.read(|state| awaited_hosts(state, cluster));
+    let Some(first) = hosts.first().cloned() else { return };
+    let reading = tokio::task::spawn_blocking({
+        let handle = handle.clone();
+        move || health::evaluate(&handle, &first, at, at)
+    });
+    let Ok(Some(reading)) = reading.await else { return };
+    for host in &hosts {
+        host_checks::request_readings(handle, host, reading.counters.clone()).await;
+    }
 }
 
 /// Evaluates a policy and submits the results. A failure is ignored, because the state notices that the policy's readings are old.
@@ -116,6 +145,7 @@ async fn evaluate(
     if let Err(error) = answer {
         debug!(%error, "the readings of a scaling policy were not taken");
     }
+    read_awaited_hosts(&handle, &cluster, at).await;
 }
 
 /// Evaluates the expressions, and returns the command that reports their results. It blocks for at most [`TIMEOUT`].

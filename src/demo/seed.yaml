@@ -110,15 +110,13 @@ description: Releases a version host by host, and takes it back if requests fail
 cluster: web
 parameters: [{name: version, default: "1.2"}]
 release: true
-overlap: queue-by-cluster
-rollback: previous
 batch: 1
 steps:
   - script: |
       # install
       switch-version "$version"
       sleep 2
-  - {verify: errors < 10, for: 6s, timeout: 16s, strict: true}
+  - {verify: errors < 10, for: 6s, timeout: 16s}
 ---
 kind: action
 name: shed-load

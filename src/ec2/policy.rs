@@ -25,6 +25,8 @@ pub struct ClusterUse {
     pub failures: Vec<(Name, String)>,
     /// Whether a cluster follows a tag through the profile.
     pub is_followed: bool,
+    /// The keys and values of the followed tags whose instances show their host keys on their consoles.
+    pub consoles: BTreeSet<(String, String)>,
     /// For each cluster that follows a tag, how the host keys of its new instances become trusted.
     pub host_keys: Vec<(Name, String)>,
 }
@@ -69,6 +71,7 @@ pub fn policy(name: &Name, profile: &Ec2Profile, in_use: &InUse, owners: &[Strin
         draft.roles();
         draft.keys();
     }
+    draft.consoles();
     draft.standby();
     Ec2Policy { policy: json!({"Version": "2012-10-17", "Statement": draft.statements}), notes: draft.notes }
 }
@@ -178,6 +181,18 @@ impl Draft<'_> {
         self.allow("OwnInstances", &actions, instances.clone(), Some(is_own.clone()));
         is_own["ForAllValues:StringEquals"] = json!({"aws:TagKeys": [IN_SERVICE]});
         self.allow("MarkInService", &["ec2:CreateTags"], instances, Some(is_own));
+    }
+
+    fn consoles(&mut self) {
+        for (number, (key, value)) in (1..).zip(&self.in_use.clusters.consoles) {
+            let has_tag = json!({"StringLike": {format!("aws:ResourceTag/{key}"): value}});
+            self.allow(
+                &format!("ReadHostKeys{number}"),
+                &["ec2:GetConsoleOutput"],
+                vec![self.arn("ec2", "instance/*")],
+                Some(has_tag),
+            );
+        }
     }
 
     fn balancers(&mut self) {

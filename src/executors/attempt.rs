@@ -128,11 +128,15 @@ impl AttemptRunner {
 
     async fn make(&self) {
         let needs_slot = !self.action.kind.content().is_interactive();
+        let ready = async {
+            self.executor.before_start(&self.task).await;
+            self.slots.acquire_many(needs_slot.into()).await
+        };
         let slot = tokio::select! {
             biased;
             () = self.signals.cancel.cancelled() => None,
             () = self.signals.drain.cancelled() => None,
-            slot = self.slots.acquire_many(needs_slot.into()) => slot.ok(),
+            slot = ready => slot.ok(),
         };
         if self.signals.cancel.is_cancelled() {
             return self.cancel_early().await;

@@ -38,6 +38,7 @@ mod preparation;
 mod projects;
 mod prompts;
 mod puppet;
+mod releases;
 mod report;
 mod requirements;
 mod run_secrets;
@@ -45,7 +46,6 @@ mod temporary;
 mod terminal;
 mod tree;
 mod variables;
-mod verify;
 mod workspace;
 
 use std::sync::Arc;
@@ -57,6 +57,7 @@ use rscaler_model::{Action, ActionKind, Name, Task, TaskCheckpoint, TaskFailure,
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use self::releases::{check, verify};
 use rscaler_inventory::{JvmTargets, Targets};
 use rscaler_jvm::Jvms;
 use rscaler_lease::Permit;
@@ -85,6 +86,9 @@ pub trait Executor<A>: Send + Sync + 'static {
     /// Makes one attempt and returns its result. Must end soon after [`Work::cancel`], and by itself at [`Work::deadline`]. If
     /// the future is dropped, it stops what it started, as far as possible without waiting.
     async fn execute(&self, action: &A, work: &Work) -> Ending;
+
+    /// Runs before the attempt is reported as started, so it must change nothing, and end within 20 seconds.
+    async fn before_start(&self, _task: &Task) {}
 }
 
 /// One attempt at a task.
@@ -154,6 +158,8 @@ pub struct Executors {
     messages: messages::MessageExecutor,
     projects: projects::ProjectExecutor,
     verify: verify::VerifyExecutor,
+    check: check::CheckExecutor,
+    handle: Handle,
     terminals: Arc<Terminals>,
 }
 
@@ -179,6 +185,8 @@ impl Executors {
             messages: messages::MessageExecutor(handle.clone()),
             projects: projects::ProjectExecutor::new(handle.clone()),
             verify: verify::VerifyExecutor::new(handle.clone()),
+            check: check::CheckExecutor::new(handle.clone()),
+            handle: handle.clone(),
             machines: machines::MachineExecutor::new(handle, targets, pool, providers),
             terminals,
         }
@@ -187,7 +195,14 @@ impl Executors {
 
 #[async_trait]
 impl Executor<ActionKind> for Executors {
+    async fn before_start(&self, task: &Task) {
+        self.check.read_before_change(task).await;
+    }
+
     async fn execute(&self, action: &ActionKind, work: &Work) -> Ending {
+        if let Err(ended) = releases::inputs::provide(&self.handle, &self.projects, work).await {
+            return ended;
+        }
         let ended = match action {
             ActionKind::Command(action) => self.command.execute(action, work).await,
             ActionKind::Pause(action) => PauseExecutor.execute(action, work).await,
@@ -204,6 +219,7 @@ impl Executor<ActionKind> for Executors {
             ActionKind::Email(action) => self.messages.execute(action, work).await,
             ActionKind::SyncProject(action) => self.projects.execute(action, work).await,
             ActionKind::Verify(action) => self.verify.execute(action, work).await,
+            ActionKind::Check(action) => self.check.execute(action, work).await,
             ActionKind::Reboot(action) => self.command.execute(action, work).await,
             ActionKind::InProject(action) => {
                 match (self.projects.prepare(&action.project, work).await, &action.tool) {

@@ -70,6 +70,12 @@ impl<'a> Reach<'a> {
                 "who started this run may not run commands on `{host}`: that needs the role operator there"
             )));
         }
+        if let Some(cluster) = self.cluster_that_excludes(state, &nodes) {
+            return Err(NotFound::Forbidden(format!(
+                "the run is for cluster `{cluster}`, and `{host}` is outside it: if the cluster needs that host, name the host or its \
+                 cluster in a label of `{cluster}`, or give the task a step with its own target"
+            )));
+        }
         if count > 1 {
             let names: Vec<&str> = nodes.iter().take(NAMED_MAX).map(Name::as_str).collect();
             let more = if names.len() < count { ", ..." } else { "" };
@@ -79,6 +85,21 @@ impl<'a> Reach<'a> {
             )));
         }
         Ok(nodes.remove(0))
+    }
+
+    /// The run's cluster, if it keeps a fabfile from all of these nodes. A fabfile reaches the nodes of that cluster and of its step, and
+    /// those that a label of the cluster names, by their own name or by that of their cluster.
+    fn cluster_that_excludes<'s>(&self, state: &'s State, nodes: &[Name]) -> Option<&'s Name> {
+        state.action_of(self.task.id)?.kind.fabric()?;
+        let cluster = state.run(self.task.run)?.scope.cluster.as_ref()?;
+        let labels = &state.object(Kind::Cluster, cluster)?.meta.labels;
+        let is_reached = |name: &Name| {
+            let Some(node) = state.node(name) else { return false };
+            node.cluster == *cluster
+                || labels.values().any(|value| value == name.as_str() || value == node.cluster.as_str())
+                || self.step.get_or_init(|| self.nodes_of_step(state)).contains(name)
+        };
+        (!nodes.iter().any(is_reached)).then_some(cluster)
     }
 
     fn nodes_of_step(&self, state: &State) -> BTreeSet<Name> {

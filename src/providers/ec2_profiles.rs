@@ -137,6 +137,10 @@ fn cluster_use(state: &State, profile: &Name) -> ClusterUse {
         let Some(cluster) = object.spec.get::<Cluster>() else { continue };
         if let Some(tag) = cluster.follow.as_ref().filter(|tag| tag.ec2_profile == *profile) {
             used.is_followed = true;
+            let ssh_profile = tag.ssh_profile.as_ref().and_then(|name| state.ssh_profile(name));
+            if ssh_profile.is_some_and(|profile| profile.host_key == HostKeyPolicy::Strict) {
+                used.consoles.insert((tag.key.clone(), tag.value.clone()));
+            }
             used.host_keys.extend(host_key_advice(state, tag).map(|advice| (name.clone(), advice)));
         }
         if cluster.target_groups.is_empty()
@@ -184,10 +188,9 @@ fn host_key_advice(state: &State, tag: &FollowedTag) -> Option<String> {
             "the key that a new instance shows at the first connection is trusted".to_string()
         }
         HostKeyPolicy::Pinned(_) => format!("a new instance must have a key that ssh-profile `{name}` pins"),
-        HostKeyPolicy::Strict => format!(
-            "ssh-profile `{name}` has `host_key: strict`, so new instances get no readings and no releases until you run \
-             `rscaler host-keys set` for each. Set `host_key: accept-new`, or use `host_authorities`"
-        ),
+        HostKeyPolicy::Strict => {
+            "the keys that cloud-init prints on the console of a new instance are trusted".to_string()
+        }
     })
 }
 

@@ -153,6 +153,18 @@ impl Providers {
         no_ec2((profile, ids))
     }
 
+    /// Returns what an instance of EC2 has printed on its console.
+    pub(super) async fn console(
+        &self,
+        profile: &Name,
+        instance: &str,
+    ) -> Result<Option<String>, AccessError> {
+        #[cfg(feature = "aws")]
+        return Ok(self.ec2.open(profile).await?.console(instance).await?);
+        #[cfg(not(feature = "aws"))]
+        no_ec2((profile, instance))
+    }
+
     /// Returns the runner for scripts.
     pub(super) fn runner(&self) -> &Runner {
         &self.profiles

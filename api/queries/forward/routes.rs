@@ -29,8 +29,8 @@ pub struct Route {
 impl Route {
     /// Whether the peers store this metric, too.
     pub fn keeps(&self, metric: &str) -> bool {
-        // `up` is always stored, because it shows when a counter was last read.
-        metric == "up"
+        // These are always stored, because they show when a counter was last read, and whether what it reads works.
+        ["up", "probe_success", rscaler_state::servers::STATUS].contains(&metric)
             || self.named.contains(metric)
             || self.stores.iter().any(|(store, _)| store.keep.accepts(metric))
             || self.matched.iter().any(|all| all.iter().all(|matcher| matcher.matches(metric)))
@@ -51,7 +51,7 @@ impl Route {
 }
 
 /// The kinds whose objects can have expressions.
-const READERS: [Kind; 3] = [Kind::Counter, Kind::Trigger, Kind::ScalingPolicy];
+const READERS: [Kind; 4] = [Kind::Cluster, Kind::Counter, Kind::Trigger, Kind::ScalingPolicy];
 
 /// The objects from which routes are built: the remote stores and, if there are any, all objects of the kinds in [`READERS`].
 #[derive(Default)]
@@ -148,6 +148,11 @@ fn expressions_over<'a>(name: &'a Name, object: &'a Object, read: &Counter) -> V
         && shares_a_cluster(stored.clusters, read)
     {
         return vec![&stored.rule.expr];
+    }
+    if let Spec::Cluster(cluster) = &object.spec
+        && read.covers(name)
+    {
+        return Vec::from_iter(cluster.unhealthy.as_deref());
     }
     if let Some(policy) = object.spec.get::<ScalingPolicy>()
         && read.covers(&policy.cluster)

@@ -11,6 +11,7 @@ mod bounds;
 mod candidates;
 pub mod condition;
 mod evaluated;
+pub mod host_checks;
 mod instance;
 mod lists;
 pub mod measured;

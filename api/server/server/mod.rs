@@ -98,8 +98,9 @@ impl Server {
             let issues = crate::routes::plane::issues::report::run(&ctx);
             let packs = crate::routes::packs::upgrade::run(&ctx);
             let defaults = crate::routes::resources::new_defaults::run(&ctx);
+            let probes = crate::routes::resources::health_probes::run(&ctx);
             let serving = serve(listener, tls.map(TlsAcceptor::from), &proxies, &ctx, &shutdown);
-            tokio::join!(changes, rights, failures, refusals, issues, packs, defaults, serving);
+            tokio::join!(changes, rights, failures, refusals, issues, packs, defaults, probes, serving);
         })
     }
 }

@@ -3,6 +3,7 @@ use rscaler_model::{Kind, Purpose, Spec};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::health;
 use super::scaling_policy::mistake;
 use crate::documents::read::null_as_empty;
 use crate::{Document, FieldError, Fields, Follow, NamedServer, Span, Step};
@@ -19,7 +20,12 @@ pub struct Cluster {
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
     #[schema(default = json!([]))]
     pub balancers: Vec<Step>,
-    /// The health check: PromQL that returns the failing hosts. They are out of service until a reading shows them healthy, and a
+    /// The health check as a URL, which must answer with a status from 200 to 299. `{host}` stands for each host. An address with
+    /// `localhost` is read on the host through SSH, and one with `tcp://` only has to accept a connection.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "http://{host}:8080/health")]
+    pub health: Option<String>,
+    /// A health check in PromQL, which returns the failing hosts. They are out of service until a reading shows them healthy, and a
     /// scaling policy replaces them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "probe_success == 0")]
@@ -47,10 +53,14 @@ impl Document for Cluster {
         if let Some(error) = self.unhealthy.as_ref().and_then(|text| mistake(Purpose::Unhealthy, text)) {
             return Err(vec![error]);
         }
+        if let Some(url) = &self.health {
+            health::probe(url).map_err(|detail| vec![FieldError::new("/health", detail)])?;
+        }
         let cluster = rscaler_model::Cluster {
             follow: tag,
             balancers,
-            unhealthy: self.unhealthy,
+            unhealthy: health::with_probe(self.health.is_some(), self.unhealthy),
+            health: self.health,
             unhealthy_for: self.unhealthy_for.map(Into::into),
             inventory: None,
             target_groups,
@@ -72,7 +82,8 @@ impl Document for Cluster {
         Cluster {
             follow,
             balancers: show_balancers(cluster),
-            unhealthy: cluster.unhealthy.clone(),
+            health: cluster.health.clone(),
+            unhealthy: health::own_unhealthy(cluster).map(str::to_string),
             unhealthy_for: cluster.unhealthy_for.map(Into::into),
             services: cluster.services.iter().map(NamedServer::show).collect(),
         }
@@ -83,8 +94,11 @@ pub(super) fn convert_balancers(
     steps: Vec<Step>,
     groups: &[TargetGroup],
 ) -> Result<Vec<rscaler_model::Step>, Vec<FieldError>> {
-    Step::convert_all(steps)
-        .map_err(|errors| errors.into_iter().map(|error| in_balancers(groups, error)).collect())
+    let mut steps = Step::convert_all(steps)
+        .map_err(|errors| Vec::from_iter(errors.into_iter().map(|error| in_balancers(groups, error))))?;
+    // The selector of a load balancer matches in all clusters.
+    steps.iter_mut().for_each(|step| step.options.is_confined = false);
+    Ok(steps)
 }
 
 fn in_balancers(groups: &[TargetGroup], error: FieldError) -> FieldError {

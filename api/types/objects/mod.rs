@@ -9,6 +9,7 @@ pub(super) mod ec2_profile;
 pub(super) mod file;
 pub(super) mod follow;
 pub(super) mod group;
+pub(super) mod health;
 pub(super) mod identity_provider;
 pub(super) mod job;
 pub(super) mod jvm_profile;

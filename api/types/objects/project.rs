@@ -22,7 +22,7 @@ pub struct Project {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub secret: Option<Name>,
-    /// When the repository is fetched. Empty: `on-request`.
+    /// When the repository is fetched. Empty: `each-release`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sync: Option<SyncPolicy>,
     /// The keys of the SSH server, as `ssh-keyscan` prints them. Empty: the first key that is seen is recorded, and has to stay.
@@ -37,6 +37,7 @@ pub struct Project {
 /// When the repository of a project is fetched:
 ///
 /// - `on-request`: by `rscaler projects sync`, and by actions of type `sync-project`.
+/// - `each-release`: also by each release, which fails if that does.
 /// - `each-run`: also by each run. If that fails, the run uses the last version, and says so.
 /// - `each-run-or-fail`: also by each run, which fails if that does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
@@ -48,10 +49,12 @@ pub enum SyncPolicy {
     EachRun,
     /// Also by each run, which fails if that does.
     EachRunOrFail,
+    /// Also by each release, which fails if that does.
+    EachRelease,
 }
 
 same_variants! {
-    SyncPolicy { OnRequest, EachRun, EachRunOrFail }
+    SyncPolicy { OnRequest, EachRun, EachRunOrFail, EachRelease }
 }
 
 impl Document for Project {
@@ -70,7 +73,7 @@ impl Document for Project {
         if let Some((field, _)) = given.into_iter().find(|(_, is_given)| *is_given && repository.is_none()) {
             return Err(vec![FieldError::new(field, "this goes with `repository`")]);
         }
-        let sync = sync.unwrap_or(SyncPolicy::OnRequest).into();
+        let sync = sync.unwrap_or(SyncPolicy::EachRelease).into();
         if repository.as_ref().is_some_and(|url| url.starts_with("http") && url.contains('?')) {
             let detail = "git can't use a URL with a query. If that is a token, store it as a secret, and name it in `secret`";
             return Err(vec![FieldError::new("/repository", detail)]);

@@ -258,7 +258,8 @@ impl PartialSchema for Target {
             .description(Some(
                 "Where a step runs: on each host of the cluster, on the host that the run was started for, on the newest host, on \
                  the host that fired, on all but that host, on a host that you name, or on the hosts that fit all parts of a \
-                 selector. Its `nodes` may contain `*` and `?`, and `!` before one leaves hosts out; its `labels` may also be a map.",
+                 selector. Its `nodes` may contain `*` and `?`, and `!` before one leaves hosts out; its `labels` may also be a map. \
+                 Without `cluster`, it stays in the run's cluster, unless `nodes` names each host, is `*`, or has a pattern such as `*/db*`.",
             ))
             .into()
     }

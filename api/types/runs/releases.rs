@@ -40,7 +40,7 @@ pub struct ReleaseEntry {
     /// The parts that it needs and that have been deleted. It can't be installed without them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
-    /// The files and projects of which it has no record. A rollback to it gets their present versions.
+    /// The files and projects of which it has no record. It can be installed again only until they change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unrecorded: Vec<String>,
     /// For a wanted release: the unfinished runs of its job in the cluster, which may replace it.

@@ -238,6 +238,9 @@ pub struct Run {
     /// Why a retry of only its failed part would be refused. Lists of runs leave it out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_failed_refusal: Option<String>,
+    /// The newest run that has repeated this one. Lists of runs leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_retry: Option<crate::LastRun>,
     /// What its job may do against its author's intent, such as overlapping another release. Lists of runs leave them out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -497,6 +500,7 @@ impl Run {
             undoes: None,
             retry_refusal: None,
             retry_failed_refusal: None,
+            last_retry: None,
             left_out: run.left_out.iter().map(Into::into).collect(),
             more_left_out: Some(run.more_left_out).filter(|count| *count > 0),
             warnings: Vec::new(),
@@ -520,7 +524,7 @@ impl Run {
                     rscaler_model::ActionKind::Verify(verify) => {
                         step.condition = Some(verify.expression.trim().to_string())
                     }
-                    rscaler_model::ActionKind::Reboot(_) => {}
+                    rscaler_model::ActionKind::Reboot(_) | rscaler_model::ActionKind::Check(_) => {}
                     _ => add_details(step, action),
                 }
             }

@@ -36,7 +36,9 @@ impl From<model::TaskFailure> for TaskFailure {
             model::TaskFailure::Unreachable(nodes) => TaskFailure::Unreachable { nodes },
             model::TaskFailure::FailedOn(nodes) => TaskFailure::FailedOn { nodes },
             model::TaskFailure::Cordoned => TaskFailure::Cordoned,
-            model::TaskFailure::Other | model::TaskFailure::FalseBefore => TaskFailure::Other,
+            model::TaskFailure::Other
+            | model::TaskFailure::FalseBefore
+            | model::TaskFailure::MissingInput => TaskFailure::Other,
         }
     }
 }

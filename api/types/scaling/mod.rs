@@ -91,7 +91,7 @@ pub struct HostPlacement {
     /// The host's name.
     #[schema(value_type = String)]
     pub host: Name,
-    /// `healthy`, `failing` or `unknown`.
+    /// `healthy`, `failing`, `unknown`, or `not checked` if the cluster has no health check.
     pub health: String,
     /// Whether the load balancers may send it requests now.
     pub in_balancer: bool,

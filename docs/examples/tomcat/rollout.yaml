@@ -7,9 +7,6 @@ name: release
 release: true
 parameters: [{name: version, required: true, pattern: '[0-9]+'}]
 batch: 1
-drain: true
-overlap: queue-by-cluster
-rollback: previous
 steps:
   - sudo: tomcat
     script: |
@@ -18,5 +15,4 @@ steps:
       bin/restart-with temp/next.war
   - verify: rate(tomcat_errorcount_total[1m]) < 0.1
     for: 6s
-    strict: true
     requests: sum(increase(tomcat_requestcount_total[5m])) >= 10

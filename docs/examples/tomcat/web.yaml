@@ -112,6 +112,8 @@ kind: job
 name: release
 cluster: web
 release: true
+# Tomcat serves while it deploys, so all hosts can go at once.
+batch: none
 parameters: [{name: version}]
 steps: [{action: install-shop, target: cluster}]
 ---

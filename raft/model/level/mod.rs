@@ -152,3 +152,10 @@ pub const WORKING_PAUSE: u16 = 14;
 /// A saved action can be strict, and knows whether its timeout is the default. A playbook follows `max_failures`, and a schedule can
 /// skip a run that is too late.
 pub const STRICT_ACTIONS: u16 = 14;
+
+/// A selector stays in the cluster of its run.
+pub const CONFINED_SELECTORS: u16 = 14;
+
+/// A release checks each changed host, fetches its projects, and gives new hosts its recorded inputs. A cluster has one queue for its
+/// releases, and its health check can be a URL. A step repairs a host only if it says so.
+pub const SAFE_RELEASES: u16 = 14;

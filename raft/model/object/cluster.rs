@@ -3,7 +3,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{FollowedInventory, Kind, KindInfo, NamedServer, ObjectContent, named_server};
-use crate::level::{FIRST, INVENTORIES, PLANS, ROTATION, SERVERS};
+use crate::level::{FIRST, INVENTORIES, PLANS, ROTATION, SAFE_RELEASES, SERVERS};
 use crate::scaling::service::check_expression;
 use crate::target_groups::{self, TargetGroup};
 use crate::{Credential, KIB, Name, References, Service, Step, ValidationErrors, stored};
@@ -35,9 +35,16 @@ pub struct Cluster {
     /// The user's settings for the servers that the cluster's packs read.
     #[since(SERVERS)]
     pub services: Vec<NamedServer>,
+    /// The URL that shows whether a node is healthy. A counter with the prefix [`Cluster::HEALTH_COUNTERS`] probes it, and `unhealthy`
+    /// then includes that counter's failures.
+    #[since(SAFE_RELEASES)]
+    pub health: Option<String>,
 }
 
 impl Cluster {
+    /// The names of the counters that rscaler derives from the field `health` begin with this.
+    pub const HEALTH_COUNTERS: &str = "rscaler.health.";
+
     /// Returns whether the cluster's nodes are added and removed automatically, by a tag or an inventory.
     pub fn follows(&self) -> bool {
         self.follow.is_some() || self.inventory.is_some()

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use wildmatch::WildMatch;
 
 use super::action::is_free_variable;
-use super::{Action, Kind, KindInfo, ObjectContent, Overlap};
+use super::{Action, ActionContent, JobChecks, Kind, KindInfo, ObjectContent, Overlap};
 use crate::level::JOBS;
 use crate::{
     Argument, Arguments, Credential, KIB, Name, OnRollback, Pace, Parameter, References, Step, Target,
@@ -48,7 +48,7 @@ pub struct Job {
     /// If set, the job runs on its hosts in batches, with these settings.
     #[since(crate::level::ROLLOUTS)]
     pub pace: Option<Pace>,
-    /// Whether each cluster has its own queue, which all releases of that cluster share. Only with [`Overlap::Queue`].
+    /// Whether a run waits only for the runs in its own cluster. Only with [`Overlap::Queue`].
     #[since(crate::level::PLANS)]
     pub queues_by_cluster: bool,
     /// Whether a failed release is followed by a run that installs the previous one again.
@@ -60,6 +60,9 @@ pub struct Job {
     /// The parameters for which each cluster keeps the value of its wanted release, unless a start gives another.
     #[since(crate::level::RECORDS)]
     pub per_cluster: Vec<String>,
+    /// Whether each changed host must work as well as before.
+    #[since(crate::level::SAFE_RELEASES)]
+    pub checks: JobChecks,
 }
 
 /// Which requests of other programs start a job, and with which values. A *path* names a field of a request's body.
@@ -120,6 +123,14 @@ impl Job {
             }
         }
         steps
+    }
+
+    /// Whether the job would mean something else if an earlier release had stored it. Its `checks` then tell the two apart.
+    pub fn depends_on_defaults(&self) -> bool {
+        let may_escape = |step: &Step| {
+            step.options.runs.is_none() && step.target.is_many() && step.target != Target::Cluster
+        };
+        self.is_release || self.pace.is_some() && self.steps.iter().any(may_escape)
     }
 
     /// The credentials, in the order of [`ObjectContent::credentials`].
@@ -217,6 +228,7 @@ pub(crate) fn check_job(job: &Job, is_needed: &dyn Fn(&Parameter) -> bool, error
     errors.require(job.is_release || job.after.is_none(), "/after", "this is for a job with `release: true`");
     check_release_options(job, errors);
     job.pace.iter().for_each(|pace| pace.check(errors));
+    job.checks.action().iter().for_each(|action| action.check(action.timeout, errors));
     check_texts(job.refs.iter().flatten(), "/refs", errors);
     if let Some(webhook) = &job.webhook {
         webhook.check(job, is_needed, errors);
@@ -286,7 +298,11 @@ fn needs_target_from_start(step: &Step, job: &Job) -> bool {
     step.target.needs_run_node() || target_template::needs_cluster(step) && job.cluster.is_none()
 }
 
-fn check_texts<'a>(texts: impl Iterator<Item = &'a String>, pointer: &str, errors: &mut ValidationErrors) {
+pub(super) fn check_texts<'a>(
+    texts: impl Iterator<Item = &'a String>,
+    pointer: &str,
+    errors: &mut ValidationErrors,
+) {
     let fit =
         texts.enumerate().all(|(at, text)| at < PARTS_MAX && (1..=PART_BYTES_MAX).contains(&text.len()));
     errors.require(fit, pointer, "at most 32 texts of 1 to 255 bytes");

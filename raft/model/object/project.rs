@@ -44,6 +44,16 @@ pub enum SyncPolicy {
     EachRun,
     /// Each run fetches the repository, too. If the fetch fails, the run fails.
     EachRunOrFail,
+    /// Each release fetches the repository, too, and fails if the fetch does.
+    #[since(crate::level::SAFE_RELEASES)]
+    EachRelease,
+}
+
+impl SyncPolicy {
+    /// Whether a run fetches the repository before it uses the project.
+    pub fn fetches(self, is_release: bool) -> bool {
+        self != SyncPolicy::OnRequest && (is_release || self != SyncPolicy::EachRelease)
+    }
 }
 
 fn is_word(text: &str, bytes_max: usize) -> bool {

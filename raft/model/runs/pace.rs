@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Action, ActionKind, Step, Target, ValidationErrors, When, stored};
+use crate::{Action, ActionKind, RunStep, Step, Target, ValidationErrors, When, stored};
 
 /// A number of hosts, or a share of all.
 #[stored(variants = 2)]
@@ -77,6 +77,37 @@ impl Pace {
         errors.require(self.batch.is_some() || !self.drains, "/drain", detail);
     }
 
+    /// Whether a step that runs once would change all its hosts together, although its author has not asked for that.
+    pub fn may_be_escaped_by(&self, step: &Step, action: &Action) -> bool {
+        let has_own_pace = action.spread.batch > 0 || action.spread.parallelism == 1;
+        action.kind.works_on_nodes() && step.options.runs.is_none() && (self.drains || !has_own_pace)
+    }
+
+    /// The positions of the steps after which a changed host is checked, in ascending order: those after which it may serve again, or
+    /// is verified.
+    pub fn checked_after(&self, steps: &[(&RunStep, &Action)]) -> Vec<usize> {
+        let usual = steps.iter().enumerate();
+        let usual = Vec::from_iter(
+            usual.filter(|(_, (step, _))| step.part == StepPart::Batch && !step.when.is_after_trouble()),
+        );
+        let last_change = usual
+            .iter()
+            .rposition(|(_, (step, action))| step.when.is_forward() && action.kind.works_on_nodes());
+        let mut positions = Vec::new();
+        let mut is_changed = false;
+        for (at, (position, (_, action))) in usual.iter().enumerate() {
+            is_changed |= action.kind.works_on_nodes();
+            let is_due = usual.get(at + 1).is_none_or(|(_, (_, next))| {
+                matches!(next.kind, ActionKind::Verify(_)) && (self.drains || last_change <= Some(at))
+            });
+            if is_changed && is_due {
+                positions.push(*position);
+                is_changed = false;
+            }
+        }
+        positions
+    }
+
     /// Which of these steps run in each batch. Each comes with its action.
     ///
     /// # Errors
@@ -95,7 +126,7 @@ impl Pace {
             let follows_batch = parts.last().is_some_and(|part| *part != StepPart::Once);
             parts.push(match &action.kind {
                 kind if kind.changes_nodes() => {
-                    return Err((position, "a job with `batch` adds and removes no hosts: do that in another job"));
+                    return Err((position, "a job in batches adds and removes no hosts: do that in another job, or write `batch: none`"));
                 }
                 _ if is_on_hosts && step.options.is_full_rollback => StepPart::FullRollback,
                 _ if is_on_hosts => StepPart::Batch,
@@ -151,7 +182,8 @@ fn hosts_of<'a>(steps: impl Iterator<Item = &'a Step>) -> Result<&'a Step, (usiz
     if let Some(step) = steps.iter().find(|step| step.target == Target::Cluster) {
         return Ok(step);
     }
-    let mut why = "no step would go batch by batch: leave out the target of those that should";
+    let mut why =
+        "no step would go batch by batch: leave out the target of those that should, or write `batch: none`";
     if steps.iter().any(|step| step.options.runs.is_some()) {
         steps.retain(|step| step.options.runs.is_some());
         why = "the steps with `runs: in-batches` have different targets: add a step without a target, so that the cluster forms the batches";

@@ -330,7 +330,7 @@ pub struct RunStep {
     pub failed: u32,
     /// How many of the `failed` tasks never began, because a user cancelled them or too many others had failed.
     pub unbegun: u32,
-    /// Whether the step belongs to the `deploy-node` or `remove-node` action of an earlier step.
+    /// Whether rscaler has added the step: as a part of an earlier `deploy-node` or `remove-node` action, or to check changed hosts.
     pub is_inner: bool,
     /// The values that were given for the parameters of its action.
     pub with: Arguments,
@@ -359,6 +359,9 @@ pub struct RunStep {
     /// Whether later steps get the value in [`Run::results`] instead of what this step prints.
     #[since(level::RECORDS)]
     pub has_recorded_result: bool,
+    /// Whether the step repairs a host; see [`crate::StepOptions::repairs`].
+    #[since(level::SAFE_RELEASES)]
+    pub repairs: bool,
 }
 
 impl RunStep {

@@ -73,6 +73,13 @@ pub struct StepOptions {
     /// Whether a rollback runs it. With `None`, its target decides.
     #[since(level::RECORDS)]
     pub on_rollback: Option<OnRollback>,
+    /// Whether a host may serve again once this step, which runs after a failure or a cancel, has succeeded on it.
+    #[since(level::SAFE_RELEASES)]
+    pub repairs: bool,
+    /// Whether its selector was written to stay in the run's cluster. Only the upgrade reads this, to find the selectors of earlier
+    /// releases, which may be meant for all clusters.
+    #[since(level::CONFINED_SELECTORS)]
+    pub is_confined: bool,
 }
 
 /// What a rollback does with a step of the release that it installs.
@@ -111,6 +118,11 @@ impl When {
     /// Whether the step does the work of its run, and does not undo it or clean up.
     pub fn is_forward(self) -> bool {
         matches!(self, When::Succeeded | When::Firing)
+    }
+
+    /// Whether the step runs only after a failure or a cancel.
+    pub fn is_after_trouble(self) -> bool {
+        matches!(self, When::Failed | When::Cancelled)
     }
 
     /// Whether the step runs after its run was cancelled.
@@ -158,6 +170,28 @@ impl Step {
     /// Returns the name of the variable in which later steps get this step's output.
     pub fn result_in<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Option<&'a String> {
         self.options.result.as_ref().or_else(|| self.action_in(find)?.result.as_ref())
+    }
+
+    /// Whether its target is a selector that stays in the cluster of its run.
+    pub fn has_confined_selector(&self) -> bool {
+        match self.options.target_template.as_deref() {
+            Some(template) => template.is_confined(),
+            None => self.target.is_confined(),
+        }
+    }
+
+    /// Whether its target is this confined selector, opened to all clusters.
+    pub fn is_widened_from(&self, target: &Target, template: Option<&TargetTemplate>) -> bool {
+        match (template, target) {
+            (Some(template), _) => {
+                template.is_confined()
+                    && self.options.target_template.as_deref() == Some(&template.everywhere())
+            }
+            (None, Target::Selected(selector)) => {
+                selector.is_confined() && self.target == Target::Selected(Box::new(selector.everywhere()))
+            }
+            (None, _) => false,
+        }
     }
 
     /// Adds the objects that the field `steps` of an object refers to.
@@ -260,6 +294,8 @@ impl Step {
             );
             let detail = "this is for a step with `when: failed`";
             errors.require(!options.is_full_rollback || options.when == When::Failed, &at("hosts"), detail);
+            let detail = "this is for a step with `when: failed` or `when: cancelled`";
+            errors.require(!options.repairs || options.when.is_after_trouble(), &at("repairs"), detail);
             if let Target::Selected(selector) = target {
                 selector.check(&at("target"), errors);
             }
@@ -328,6 +364,11 @@ impl Target {
     /// Whether it may stand for several nodes.
     pub fn is_many(&self) -> bool {
         matches!(self, Target::Cluster | Target::These(_) | Target::Selected(_) | Target::OtherNodes)
+    }
+
+    /// Whether it is a selector that stays in the cluster of its run.
+    pub fn is_confined(&self) -> bool {
+        matches!(self, Target::Selected(selector) if selector.is_confined())
     }
 
     /// Whether the run must have a cluster in its scope.

@@ -31,6 +31,21 @@ pub struct TargetTemplate {
     pub labels: LabelSelector,
 }
 
+impl TargetTemplate {
+    /// Whether it resolves to a selector that stays in the cluster of its run.
+    pub fn is_confined(&self) -> bool {
+        let names = NodeSelector { names: self.names.clone(), ..NodeSelector::default() };
+        self.node.is_none() && self.cluster.is_none() && names.is_confined()
+    }
+
+    /// The same template for all clusters.
+    #[must_use]
+    pub fn everywhere(&self) -> TargetTemplate {
+        let selector = NodeSelector { names: self.names.clone(), ..NodeSelector::default() };
+        TargetTemplate { names: selector.everywhere().names, ..self.clone() }
+    }
+}
+
 /// A value that a target takes from its run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Variable<'a> {
@@ -116,8 +131,10 @@ pub fn can_choose(
     let values = TargetValues { with: &Arguments::new(), cluster: Some(cluster) };
     let names = Vec::from_iter(template.node.iter().chain(&template.names));
     let mut included = names.iter().filter(|name| !name.starts_with('!')).peekable();
-    let has_name =
-        included.peek().is_none() || included.any(|name| can_become(name, host.as_str(), job, &values));
+    let has_name = included.peek().is_none()
+        || included.any(|name| {
+            can_become(name.trim_start_matches(NodeSelector::EVERYWHERE), host.as_str(), job, &values)
+        });
     // Exclusions with variables are ignored, because they may have another value in the next run.
     let is_excluded = names
         .iter()

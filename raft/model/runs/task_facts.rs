@@ -21,6 +21,9 @@ pub enum TaskFailure {
     /// The condition of a `verify` was false on the host before the task's rollback began.
     #[since(crate::level::RECORDS)]
     FalseBefore,
+    /// The task has touched no host, because its run lacks an input.
+    #[since(crate::level::SAFE_RELEASES)]
+    MissingInput,
 }
 
 impl TaskFailure {

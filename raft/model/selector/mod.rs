@@ -9,7 +9,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use wildmatch::WildMatch;
 
-use super::level::{FIRST, INCIDENTS, ROLLOUTS};
+use super::level::{CONFINED_SELECTORS, FIRST, INCIDENTS, ROLLOUTS};
 use super::{Leveled, Name, ValidationErrors, stored};
 
 /// A selector may have at most this many name patterns, and at most this many conditions on labels.
@@ -111,7 +111,7 @@ impl fmt::Display for LabelSelector {
 /// The nodes that fit all parts that are given.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct NodeSelector {
-    /// The cluster whose nodes are selected. With `None`, nodes of all clusters are selected.
+    /// The cluster whose nodes are selected. With `None`, see [`NodeSelector::is_confined`].
     pub cluster: Option<Name>,
     /// Names, in which `*` stands for any text and `?` for one character. One of them must match, unless there are none.
     /// Those that begin with `!` leave nodes out instead.
@@ -124,14 +124,46 @@ impl Leveled for NodeSelector {
     const VARIES: bool = true;
 
     fn feature_level(&self) -> u16 {
-        if self.excluded().next().is_some() { ROLLOUTS } else { self.labels.feature_level() }
+        if self.names.iter().any(|name| name.starts_with(NodeSelector::EVERYWHERE)) {
+            CONFINED_SELECTORS
+        } else if self.excluded().next().is_some() {
+            ROLLOUTS
+        } else {
+            self.labels.feature_level()
+        }
     }
 }
 
 impl NodeSelector {
+    /// With this prefix, a pattern matches in all clusters.
+    pub const EVERYWHERE: &str = "*/";
+
     /// The names and patterns of which one must match.
     pub fn included(&self) -> impl Iterator<Item = &str> {
-        self.names.iter().map(String::as_str).filter(|name| !name.starts_with('!'))
+        let included = self.names.iter().filter(|name| !name.starts_with('!'));
+        included.map(|name| name.trim_start_matches(NodeSelector::EVERYWHERE))
+    }
+
+    /// Whether it stays in the cluster of its run, because it names neither a cluster, nor each of its hosts, nor all clusters.
+    pub fn is_confined(&self) -> bool {
+        let names_all =
+            self.names.iter().any(|name| name == "*" || name.starts_with(NodeSelector::EVERYWHERE));
+        let names_each =
+            self.included().next().is_some() && self.included().all(|name| !name.contains(['*', '?']));
+        self.cluster.is_none() && !names_all && !names_each
+    }
+
+    /// The same selector for all clusters.
+    #[must_use]
+    pub fn everywhere(&self) -> NodeSelector {
+        let widen = |name: &String| {
+            if name.starts_with('!') { name.clone() } else { format!("{}{name}", NodeSelector::EVERYWHERE) }
+        };
+        let mut names = Vec::from_iter(self.names.iter().map(widen));
+        if self.included().next().is_none() {
+            names.insert(0, "*".to_string());
+        }
+        NodeSelector { names, ..self.clone() }
     }
 
     /// The names and patterns that leave nodes out, without their `!`.
@@ -176,7 +208,7 @@ fn matches_any(patterns: &[WildMatch], name: &Name) -> bool {
 }
 
 fn is_name_pattern(text: &str) -> bool {
-    let pattern = text.strip_prefix('!').unwrap_or(text);
+    let pattern = text.strip_prefix('!').or(text.strip_prefix(NodeSelector::EVERYWHERE)).unwrap_or(text);
     (1..=PART_BYTES_MAX).contains(&pattern.len())
         && pattern.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b"._-*?".contains(&b))
 }

@@ -72,6 +72,7 @@ pub(super) fn with_later_fields() -> Vec<CounterSource> {
         insecure: false,
     };
     let scrape = scrape.with_options(ScrapeOptions {
+        is_derived: false,
         honor_labels: true,
         headers: [("X-Key".to_string(), Value::Secret(name("key")))].into(),
         instance: Some("{node}".to_string()),

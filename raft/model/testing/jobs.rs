@@ -27,8 +27,12 @@ pub(super) fn actions_with_later_fields() -> Vec<Action> {
     let ActionKind::Ansible(playbook) = kinds[6].clone() else { unreachable!() };
     let script = FabricAction { fab: Some(Fab::Each), ..script };
     let playbook = AnsibleAction { extra_vars: Some(r#"{"n":4}"#.to_string()), ..playbook };
-    let steps =
-        vec![MachineStep { action: name("tidy"), target: Some(Target::Named(name("lb"))), with: with() }];
+    let steps = vec![MachineStep {
+        action: name("tidy"),
+        target: Some(Target::Named(name("lb"))),
+        with: with(),
+        is_confined: false,
+    }];
     let ActionKind::DeployNode(deploy) = kinds[9].clone() else { unreachable!() };
     let ActionKind::RemoveNode(remove) = kinds[10].clone() else { unreachable!() };
     [
@@ -76,6 +80,7 @@ pub(super) fn job() -> Job {
         webhook: Some(webhook),
         is_release: false,
         pins_files: false,
+        checks: Default::default(),
         queues_by_cluster: false,
         rolls_back: false,
         per_cluster: Vec::new(),

@@ -140,6 +140,7 @@ variants!(pub action_kinds: ActionKind {
     ActionKind::SyncProject(_) => ActionKind::SyncProject(SyncProjectAction { project: name("shop") }),
     ActionKind::Verify(_) => ActionKind::Verify(VerifyAction { expression: "up == 1".to_string(), hold: Duration::from_secs(120), ..VerifyAction::default() }),
     ActionKind::Reboot(_) => ActionKind::Reboot(RebootAction { only_if_required: true }),
+    ActionKind::Check(_) => ActionKind::Check(CheckAction { skipped: vec!["redis/*".to_string()], timeout: Duration::from_secs(9) }),
 });
 variants!(presets: Preset {
     Preset::Slack => Preset::Slack,
@@ -1156,6 +1157,22 @@ pub fn family() -> Vec<Entry> {
         entries("rolled-back-run", vec![jobs::rolled_back_run()]),
         entries("run-of-an-earlier-release", jobs::runs_of_earlier_releases()),
         entries("job-after-another", vec![Job { after: Some(name("base")), ..machines::release_job() }]),
+        entries(
+            "job-with-checks",
+            [JobChecks::Off, JobChecks::On(CheckAction::default())]
+                .map(|checks| Job { checks, ..machines::release_job() })
+                .to_vec(),
+        ),
+        entries(
+            "step-that-repairs",
+            vec![StepOptions { repairs: true, is_confined: true, ..StepOptions::default() }],
+        ),
+        entries("confined-machine-step", vec![MachineStep { is_confined: true, ..name("tidy").into() }]),
+        entries("derived-probe", vec![ScrapeOptions { is_derived: true, ..ScrapeOptions::default() }]),
+        entries(
+            "cluster-with-health",
+            vec![Cluster { health: Some("http://{host}/".to_string()), ..Cluster::default() }],
+        ),
         entries("pinning-job", vec![Job { pins_files: true, ..machines::release_job() }]),
         entries("cluster-with-service", vec![machines::cluster_with_service()]),
         entries("cluster-with-named-server", vec![machines::cluster_with_named_server()]),

@@ -23,6 +23,7 @@ variants!(pub sync_policies: SyncPolicy {
     SyncPolicy::OnRequest => SyncPolicy::OnRequest,
     SyncPolicy::EachRun => SyncPolicy::EachRun,
     SyncPolicy::EachRunOrFail => SyncPolicy::EachRunOrFail,
+    SyncPolicy::EachRelease => SyncPolicy::EachRelease,
 });
 
 variants!(pub tools: Tool {

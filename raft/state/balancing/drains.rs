@@ -57,8 +57,12 @@ impl State {
 
     /// Returns whether a run that drains hosts currently has a batch in this cluster.
     pub(crate) fn has_batch_in(&self, cluster: &Name) -> bool {
-        let mut in_batches = self.open_rollouts().flat_map(|rollout| &rollout.batch);
-        in_batches.any(|node| {
+        self.hosts_in_batches_of(cluster).next().is_some()
+    }
+
+    /// The hosts of a cluster that are in the current batch of a run that drains.
+    pub fn hosts_in_batches_of<'a>(&'a self, cluster: &'a Name) -> impl Iterator<Item = &'a Name> {
+        self.open_rollouts().flat_map(|rollout| &rollout.batch).filter(move |node| {
             self.turn_of(node).is_some() && self.node(node).is_some_and(|host| host.cluster == *cluster)
         })
     }
@@ -218,6 +222,6 @@ fn is_for_health(absence: &Absence<'_>) -> bool {
 }
 
 /// Whether a host has been out of service since before this release changed any host. A failure there says little about the release.
-pub(crate) fn was_absent(state: &State, run: RunId, host: &Name) -> bool {
+pub fn was_absent(state: &State, run: RunId, host: &Name) -> bool {
     state.balancing.host(host).absent_before == Some(run)
 }

@@ -10,7 +10,7 @@ impl State {
     }
 
     /// Whether the health check decides which hosts serve. The health check of a policy with `dry_run` does not.
-    pub(crate) fn acts_on_health(&self, cluster: &Name) -> bool {
+    pub fn acts_on_health(&self, cluster: &Name) -> bool {
         let is_of_policy =
             self.policy_of(cluster).is_some_and(|(_, policy)| policy.unhealthy.is_some() && !policy.dry_run);
         self.has_rotation() && (is_of_policy || self.own_service_of(cluster).unhealthy.is_some())

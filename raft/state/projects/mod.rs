@@ -22,7 +22,7 @@ use rscaler_command::{
 };
 use rscaler_model::{
     ActionKind, Commit, FactDetail, FactType, GitSource, Kind, Name, Origin, Project, ProjectHistory,
-    ProjectVersion, RunId, SyncPolicy, UsedVersion,
+    ProjectVersion, RunId, UsedVersion,
 };
 
 /// The reason of a failure is truncated to this many bytes.
@@ -251,6 +251,7 @@ impl State {
     /// run fetches, gets its version later through [`ProjectChange::Use`].
     pub(super) fn use_projects(&mut self, run: RunId) {
         let has_ref = self.job_of(run).is_some_and(|job| job.choices.reference.is_some());
+        let is_release = self.run(run).and_then(|run| self.cluster_released_by(run)).is_some();
         for name in self.projects_of(run) {
             if let Some(version) = crate::releases::versioned::stored_commit(self, run, &name) {
                 self.projects.contents.hold(version.content);
@@ -258,7 +259,7 @@ impl State {
                 continue;
             }
             let git = self.project(&name).and_then(|project| project.git.as_ref());
-            if git.is_none_or(|git| git.sync == SyncPolicy::OnRequest && !has_ref)
+            if git.is_none_or(|git| !git.sync.fetches(is_release) && !has_ref)
                 && !self.is_synced_by(run, &name)
             {
                 self.use_project(run, &name, None);
@@ -321,7 +322,7 @@ impl State {
     }
 
     /// The projects in which the steps of a run work, each once.
-    fn projects_of(&self, run: RunId) -> Vec<Name> {
+    pub fn projects_of(&self, run: RunId) -> Vec<Name> {
         let mut names: Vec<_> =
             self.kinds_of(run).filter_map(|kind| Some(kind.in_project()?.project.clone())).collect();
         names.sort();

@@ -140,40 +140,6 @@ fn a_piece_without_a_version_expires() {
 }
 
 #[test]
-fn a_job_could_make_a_release_again_only_if_it_allows_its_ref() {
-    use crate::release_reuse::{JobEdit, edit_since};
-
-    let mut driver = with_project(git("dev", SyncPolicy::OnRequest));
-    add(&mut driver, &[b"a"], commit("dev", "a")).unwrap();
-    driver.put("install", Spec::Action(Arc::new(command(|action| action.kind = manifest_in_project()))));
-    let release_job = |refs: Option<&[&str]>| {
-        job(|job| {
-            job.is_release = true;
-            job.steps = vec![step("install", Target::Cluster, |_| ())];
-            job.refs = refs.map(|refs| refs.iter().map(ToString::to_string).collect());
-        })
-    };
-    driver.put("release", release_job(None));
-    driver.apply(start_job("release", |_| ())).unwrap();
-    driver.carry_out(1, EndingResult::Succeeded);
-    let entry = crate::releases::entry(&driver.state, &name("web"), 1).unwrap();
-
-    let cases: [(&str, Option<&[&str]>, Option<JobEdit>); 5] = [
-        ("dev", Some(&[]), None),
-        ("dev", None, None),
-        ("main", None, Some(JobEdit::Reference)),
-        ("main", Some(&["d*"]), None),
-        ("main", Some(&[]), Some(JobEdit::Reference)),
-    ];
-    for (own_ref, refs, expected) in cases {
-        driver.put("shop", git(own_ref, SyncPolicy::OnRequest));
-        driver.put("release", release_job(refs));
-        let edit = edit_since(&driver.state, &entry, SourceKind::Rollback, &Arguments::new());
-        assert_eq!(edit, expected, "{own_ref}, {refs:?}");
-    }
-}
-
-#[test]
 fn a_rollback_takes_its_commit_from_the_stored_versions() {
     let mut driver = with_project(git("main", SyncPolicy::OnRequest));
     driver.put("install", Spec::Action(Arc::new(command(|action| action.kind = manifest_in_project()))));

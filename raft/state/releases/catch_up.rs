@@ -242,7 +242,7 @@ impl State {
                 steps.push(plan_for_host(step, node, &job, &release.results));
             }
         }
-        if release.is_restored {
+        if versioned::keeps_inputs(self, release) {
             inputs::use_results(&mut steps, &release.results);
         }
         if steps.is_empty() {

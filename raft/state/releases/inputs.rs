@@ -1,4 +1,4 @@
-//! A release records its inputs, so that a rollback installs what was running. Its values, commit and results are in its
+//! A release records its inputs, so that new hosts, rollbacks and promotions get what it has installed. Its values, commit and results are in its
 //! [`Release`]. This module keeps its stored files and project versions, as [`Pins`] that no job has asked for.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use rscaler_model::{
 };
 
 use super::pins::Pins;
-use super::{HistoryEntry, Release, history};
+use super::{HistoryEntry, Release, history, versioned};
 use crate::limits::{COMMAND_BYTES_MAX, RECORDS_BYTES};
 use crate::planned_step::Planned;
 use crate::release_source::is_rollback;
@@ -21,7 +21,11 @@ type Input = (Kind, Name);
 
 /// Whether new hosts get the files and projects that a release has kept, instead of today's.
 pub fn is_pinned(state: &State, release: &Release) -> bool {
-    state.releases.pins.get(&release.run).is_some_and(|pins| !pins.is_record || release.is_restored)
+    state
+        .releases
+        .pins
+        .get(&release.run)
+        .is_some_and(|pins| !pins.is_record || versioned::keeps_inputs(state, release))
 }
 
 /// Records the files that a step uses. It is called before each step. A file is recorded at its first use, because the run may have
@@ -41,8 +45,7 @@ pub(super) fn record_files(state: &mut State, run: &Run, step: &RunStep) {
     }
 }
 
-/// Records the project versions of a run that has ended. If there is a single project from Git, its files need no record, because the
-/// release names the commit.
+/// Records the project versions of a run that has ended. That includes those from Git, which may be down when they are needed.
 pub(super) fn record_projects(state: &mut State, run: &Run) {
     if state.cluster_released_by(run).is_none() || is_rollback(run) {
         return;
@@ -50,7 +53,9 @@ pub(super) fn record_projects(state: &mut State, run: &Run) {
     let used = state.used_versions(run.id);
     let commits = used.iter().filter(|(_, used)| used.version.commit.is_some()).count();
     for (name, used) in used {
-        if (used.version.commit.is_none() || commits > 1) && state.pinned_project(run.id, &name).is_none() {
+        if versioned::is_project_recorded(state, &used.version, commits)
+            && state.pinned_project(run.id, &name).is_none()
+        {
             extend(state, run.id, |pins| _ = pins.projects.insert(name, used.version.clone()));
         }
     }

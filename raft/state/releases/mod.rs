@@ -343,18 +343,6 @@ impl State {
         })
     }
 
-    /// The first cluster whose new machines would get an edit of this file or project without a release, with the job.
-    pub fn unpinned_user(&self, kind: Kind, name: &Name) -> Option<(&Name, &Name)> {
-        let mut users = self.needed_by_releases().filter(|((of, needed), ..)| *of == kind && needed == name);
-        users
-            .find(|(_, cluster, job)| !self.has_pinned_release(cluster, job))
-            .map(|(_, cluster, job)| (cluster, job))
-    }
-
-    fn has_pinned_release(&self, cluster: &Name, job: &Name) -> bool {
-        self.releases_of(cluster).iter().any(|release| release.job == *job && is_pinned(self, release))
-    }
-
     /// Returns the release whose current step is unfinished on a node. That release would fail if the node were deleted.
     pub(crate) fn release_at_work_on(&self, cluster: &Name, node: &Name) -> Option<RunId> {
         self.open_releases(cluster).find(|run| self.current_step_is_open_on(run, node)).map(|run| run.id)

@@ -20,8 +20,7 @@ use rscaler_model::{
 pub(crate) struct Pins {
     pub(crate) files: BTreeMap<Name, File>,
     pub(crate) projects: BTreeMap<Name, ProjectVersion>,
-    /// True if these are only a record, which the job did not request with `pin_files`. Records have their own size budget, and new hosts
-    /// get them only after a rollback.
+    /// True if these are only a record, which the job did not request with `pin_files`. Records have their own size budget.
     #[since(rscaler_model::level::RECORDS)]
     pub(crate) is_record: bool,
 }

@@ -19,10 +19,11 @@ pub struct OpenRuns {
 }
 
 /// The properties of a run, or of a start request, that decide what it waits for.
-struct Queued<'a> {
-    job: &'a JobRun,
+pub(crate) struct Queued<'a> {
+    pub(super) job: &'a JobRun,
     cluster: Option<&'a Name>,
     is_release: bool,
+    shares_queue: bool,
     /// The job of the run whose [`position`] in the queue this run takes. It can differ from `job`, because an automatic rollback may
     /// continue by reinstalling the release of another job.
     position_of: &'a Name,
@@ -33,13 +34,17 @@ impl<'a> Queued<'a> {
         let is_release = state.cluster_released_by(run).is_some();
         let job = run.job.as_ref()?;
         let position_of = &state.job_of(position(run)).unwrap_or(job).name;
-        Some(Queued { job, cluster: run.scope.cluster.as_ref(), is_release, position_of })
+        Some(Queued {
+            job,
+            cluster: run.scope.cluster.as_ref(),
+            is_release,
+            shares_queue: versioned::shares_queue(state, job),
+            position_of,
+        })
     }
 
-    fn waits_for(&self, earlier: &Queued<'_>) -> bool {
-        // Two releases in one cluster queue if either job has `queues_by_cluster`. Otherwise a job without the option could overtake a
-        // job that has it.
-        if self.releases_beside(earlier) && (self.job.queues_by_cluster || earlier.job.queues_by_cluster) {
+    pub(super) fn waits_for(&self, earlier: &Queued<'_>) -> bool {
+        if self.releases_beside(earlier) && (self.shares_queue || earlier.shares_queue) {
             return true;
         }
         (self.job.name == earlier.job.name || self.job.name == *earlier.position_of)
@@ -47,12 +52,7 @@ impl<'a> Queued<'a> {
             && (!self.job.queues_by_cluster || self.cluster == earlier.cluster)
     }
 
-    fn overlaps(&self, earlier: &Queued<'_>) -> bool {
-        let is_refused = self.job.name == earlier.job.name && self.job.overlap == Overlap::Skip;
-        self.releases_beside(earlier) && !self.waits_for(earlier) && !is_refused
-    }
-
-    fn releases_beside(&self, other: &Queued<'_>) -> bool {
+    pub(super) fn releases_beside(&self, other: &Queued<'_>) -> bool {
         self.is_release && other.is_release && self.cluster == other.cluster
     }
 }
@@ -67,6 +67,7 @@ pub fn open_runs(state: &State, start: &StartJob) -> OpenRuns {
         job,
         cluster: job.cluster.as_ref().or(scope.cluster.as_ref()),
         is_release,
+        shares_queue: versioned::shares_queue(state, job),
         position_of: &job.name,
     };
     found.cancelled = state.undone_runs(start);
@@ -109,12 +110,7 @@ pub(crate) fn note_conflicts(state: &mut State, run: &Run) {
 /// Returns the first conflict of each type: an overlap with another release, and a change of the install order.
 fn conflicts(state: &State, own: &Queued<'_>, ignored: &[RunId]) -> Vec<ReleaseConflict> {
     let Queued { cluster: Some(cluster), is_release: true, job, .. } = *own else { return Vec::new() };
-    let overlapping =
-        competitors(state, own).filter(|(run, other)| !ignored.contains(&run.id) && own.overlaps(other));
-    let mut found = Vec::new();
-    if let Some((run, other)) = overlapping.min_by_key(|(run, _)| run.id) {
-        found.push(ReleaseConflict::Overlap(run.id, other.job.name.clone()));
-    }
+    let mut found = Vec::from_iter(versioned::overlapping_run(state, own, ignored));
     // An automatic rollback gets no entry in the history, so the order stays.
     let keeps_order = job
         .choices
@@ -165,7 +161,10 @@ impl State {
 }
 
 /// The open runs of the same job, and for a release those of all release jobs.
-fn competitors<'a>(state: &'a State, own: &'a Queued<'a>) -> impl Iterator<Item = (&'a Run, Queued<'a>)> {
+pub(super) fn competitors<'a>(
+    state: &'a State,
+    own: &'a Queued<'a>,
+) -> impl Iterator<Item = (&'a Run, Queued<'a>)> {
     let jobs = state.runs.open_of_jobs().iter().filter(move |(name, _)| {
         **name == own.job.name || own.is_release && state.job(name).is_some_and(|job| job.is_release)
     });

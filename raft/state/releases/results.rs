@@ -239,9 +239,12 @@ fn status(
     outcomes: &BTreeMap<Name, Got>,
     lacking: &BTreeMap<Name, Got>,
 ) -> ReleaseStatus {
-    let are_excused = lacking
-        .iter()
-        .all(|(host, got)| *got == Got::Excused || state.is_out(host) || was_absent(state, run.id, host));
+    let are_excused = lacking.iter().all(|(host, got)| {
+        *got == Got::Excused
+            || state.is_out(host)
+            || was_absent(state, run.id, host)
+            || versioned::is_failure_tolerated(state, run, host)
+    });
     if !are_excused && run.job.as_ref().is_some_and(|job| job.choices.narrows()) {
         return ReleaseStatus::Abandoned;
     }

@@ -181,14 +181,14 @@ pub(crate) fn broken_host(state: &State, run: &Run) -> Option<Name> {
     Some(host.clone())
 }
 
-/// Returns the stored version of a project that has the commit of a rollback. With it, the rollback does not need the git server.
+/// Returns the stored version of a project that has the commit of a rollback or a catch-up. With it, the run does not need the git server.
 pub(crate) fn stored_commit(state: &State, id: RunId, project: &Name) -> Option<ProjectVersion> {
     let run = state.run(id)?;
     let job = run.job.as_ref()?;
     let is_restored = is_rollback(run)
         || state.is_catch_up(id)
             && history::wanted(state, run.scope.cluster.as_ref()?, &job.name)
-                .is_some_and(|release| release.is_restored);
+                .is_some_and(|release| super::versioned::keeps_inputs(state, release));
     if !is_restored {
         return None;
     }

@@ -84,6 +84,18 @@ pub(super) fn note_absent_hosts(state: &mut State, run: &Run, step: &RunStep) {
     }
 }
 
+/// Whether a release counts although it has failed on a host, which then catches up. A host that has failed a check or a `verify` would
+/// catch up without them, so that is not tolerated.
+pub(super) fn is_failure_tolerated(state: &State, run: &Run, host: &Name) -> bool {
+    let has_failed =
+        run.rollout.as_ref().and_then(|rollout| rollout.hosts.get(host)).map(|host| host.has_failed);
+    let mut failed =
+        run.steps.iter().filter(|step| step.past.failed > 0).filter_map(|step| state.plan(&step.plan));
+    has_failed == Some(true)
+        && failed.clone().next().is_some()
+        && failed.all(|action| action.kind.works_on_nodes())
+}
+
 /// Whether a step only sends a message, after all the work of a release.
 pub(super) fn is_closing_message(state: &State, run: &Run, step: &RunStep) -> bool {
     let mut later = run.steps.iter().skip_while(|other| !std::ptr::eq(*other, step));

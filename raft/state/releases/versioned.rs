@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use rscaler_model::{Name, ProjectVersion, Run, RunId, RunStep};
+use rscaler_model::{JobRun, Name, ProjectVersion, ReleaseConflict, Run, RunId, RunStep};
 
 use super::catch_up::{self, CatchUp};
-use super::reuse::automatic;
+use super::queue::Queued;
+use super::reuse::{self, automatic};
 use super::{
     Release, deviations, history, inputs, installed, key_changes, results, rollbacks, tolerance, waiting,
 };
@@ -53,4 +54,14 @@ crate::versioned_rules! {
         = |_, steps, recorded| inputs::use_results(steps, recorded);
     fn hosts_to_roll_back(state: &mut State, run: &Run, cluster: &Name, job: &Name) -> Vec<Name>
         = automatic::hosts_to_roll_back;
+    // Whether a release shares one queue with all other releases of its cluster.
+    fn shares_queue(state: &State, job: &JobRun) -> bool = |_, _| true;
+    fn overlapping_run(state: &State, own: &Queued<'_>, ignored: &[RunId]) -> Option<ReleaseConflict> = |_, _, _| None;
+    // Whether the hosts that catch up with a release, and a promotion of it, get its recorded inputs.
+    fn keeps_inputs(state: &State, release: &Release) -> bool = |_, _| true;
+    fn is_project_recorded(state: &State, version: &ProjectVersion, commits: usize) -> bool = |_, _, _| true;
+    // Whether a rollback also cancels this open release of another job.
+    fn is_undone_too(state: &State, cluster: &Name, run: &Run) -> bool = reuse::has_changed_hosts;
+    fn widen_as_job(state: &State, job: &Name, planned: &mut Planned) = reuse::widen_as_job;
+    fn is_failure_tolerated(state: &State, run: &Run, host: &Name) -> bool = tolerance::is_failure_tolerated;
 }

@@ -162,7 +162,7 @@ impl State {
             .try_for_each(|job| self.check_overlap(job).and(self.check_release_size(&job.name, &steps)))?;
         let pins = self.pins_for(&cause, &steps, retry_of)?;
         let (steps, places) = self.unfold(&cause, &scope, steps)?;
-        let steps: Vec<Planned> = steps.into_iter().map(|step| versioned::careful(self, step)).collect();
+        let mut steps: Vec<Planned> = steps.into_iter().map(|step| versioned::careful(self, step)).collect();
         self.runs.shares.check_run(&owner, self.new_plan_bytes(&owner, &steps))?;
         self.globals.next_run += 1;
         self.globals_changed.set();
@@ -179,6 +179,7 @@ impl State {
             .with(FactDetail::Summary(plans::summary(&steps)));
         let details = origin.actor.is_client().then(|| plans::in_full(&steps)).flatten();
         self.take_places(id, &cause, places);
+        rollouts::checks::insert(self, &mut steps);
         let steps: Vec<RunStep> = steps.into_iter().map(|planned| self.use_plan(&owner, planned)).collect();
         let own_tags = job.as_ref().map(|job| self.own_tags_of(job, &steps)).unwrap_or_default();
         let results = if job.is_some() { results } else { Default::default() };

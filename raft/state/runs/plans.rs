@@ -10,7 +10,7 @@ use crate::planned_step::Planned;
 use rscaler_command::Rejection;
 use rscaler_model::{
     Action, Arguments, JobCall, JobChoices, Kind, Name, OnFailure, PlanId, Revision, Run, RunId, RunOwner,
-    RunState, RunStep, Scope, ScriptOptions, Spec, Step, Target, step_title,
+    RunState, RunStep, Scope, ScriptOptions, Spec, Step, StepPart, Target, step_title,
 };
 
 /// How many steps use each plan. Derived from the runs.
@@ -168,6 +168,7 @@ impl State {
         planned.step.target_template.clone_from(&options.target_template);
         planned.step.is_evidence = options.is_evidence;
         planned.step.on_rollback = options.on_rollback;
+        planned.step.repairs = options.repairs;
         let timeout = options.timeout.or(options.is_evidence.then_some(Step::EVIDENCE_TIMEOUT));
         if timeout.is_none() && options.retry.is_none() && options.result.is_none() {
             return Ok(planned);
@@ -250,7 +251,8 @@ impl State {
     }
 }
 
-/// Returns the title of a step with an inline action. Returns `None` for an inner step.
+/// Returns the title of a step with an inline action. Returns `None` for a part of an action that adds or removes a host.
 pub(super) fn inline_title(state: &State, step: &RunStep) -> Option<String> {
-    if step.is_inner { None } else { state.plan(&step.plan).map(|action| step_title(None, action)) }
+    let is_part = step.is_inner && step.part == StepPart::Once;
+    if is_part { None } else { state.plan(&step.plan).map(|action| step_title(None, action)) }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::held_steps::{self, Slots};
-use super::jobs::{narrowing, values};
+use super::jobs::{narrowing, placement, values};
 use super::rollouts::{last_host, yielding};
 use super::{by_hand, plans, retries, targets};
 use crate::State;
@@ -11,8 +11,9 @@ use crate::planned_step::Planned;
 use rscaler_command::{Rejection, StartJob};
 use rscaler_model::holds::{NotBack, StepWait, TriggerHold};
 use rscaler_model::{
-    Action, Arguments, Job, LeftOut, MachineStage, Name, Parameter, RolloutHost, Run, RunAlerts, RunId,
-    RunStep, Target, Timestamp, Trigger, ValidationErrors, check_job_values,
+    Action, Arguments, HostState, Job, LeftOut, MachineStage, Name, NodeSelector, Parameter, RolloutHost,
+    Run, RunAlerts, RunId, RunStep, Scope, StepPart, Target, Timestamp, Trigger, ValidationErrors,
+    check_job_values,
 };
 
 crate::versioned_rules! {
@@ -38,6 +39,11 @@ crate::versioned_rules! {
     fn chosen_cluster<'a>(state: &State, run: &'a Run) -> Option<&'a Name> = narrowing::chosen_cluster;
     fn with_chosen_hosts(state: &State, job: &Job, start: &StartJob) -> StartJob
         = narrowing::with_chosen_hosts;
+    fn stays_in_cluster(state: &State, run: &Run, selector: &NodeSelector) -> bool = narrowing::stays_in_cluster;
+    fn escaping_step(state: &State, scope: &Scope, steps: &[Planned]) -> Option<usize> = placement::escaping_step;
+    fn repairs(state: &State, step: &RunStep) -> bool = |_, step| step.repairs || step.part == StepPart::FullRollback;
+    // The state of a host that no step has repaired in its rollback batch.
+    fn unrepaired(state: &State) -> HostState = |_| HostState::Failed;
     fn selects_within(state: &State, job: &Job, cluster: Option<&Name>) -> bool = narrowing::selects_within;
     fn inline_title(state: &State, step: &RunStep) -> Option<String> = plans::inline_title;
     fn refused_risk(state: &State, run: &Run) -> Option<String> = retries::refused_risk;

@@ -80,7 +80,7 @@ pub fn last_read(state: &State, node: &Name, counter: &Name) -> Vec<Server> {
 }
 
 /// Reads a server from the labels of its status series.
-fn server_in(state: &State, series: SeriesId) -> Option<Server> {
+pub fn server_in(state: &State, series: SeriesId) -> Option<Server> {
     let key = state.series().key(series)?.parts();
     Some(Server {
         name: label(key, "server")?.to_string(),

@@ -76,7 +76,7 @@ impl State {
             return Ok(());
         }
         steps.push(step.part(deploy_part(step, deploy, DeployPart::Launch), &at, false));
-        for MachineStep { action, target, with } in &deploy.steps {
+        for MachineStep { action, target, with, .. } in &deploy.steps {
             let target = target.as_ref().unwrap_or(&at);
             let named = self.plan_named(action, target, OnFailure::Stop)?;
             // Retry the step if its peer is lost, which is safe because the machine does not serve yet. If the step can't run twice, the
@@ -99,7 +99,7 @@ impl State {
         if remove.part == RemovePart::LeaveService {
             let leave = self.removal_part(step, remove, node, RemovePart::LeaveService);
             steps.push(step.part(leave, &at, false));
-            for MachineStep { action, target, with } in &remove.steps {
+            for MachineStep { action, target, with, .. } in &remove.steps {
                 // Continue after a failed step, because the host is removed in any case.
                 let named = self.plan_named(action, target.as_ref().unwrap_or(&at), OnFailure::Continue)?;
                 steps.push(named.inside(step).also_with(with));

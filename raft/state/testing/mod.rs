@@ -562,6 +562,7 @@ pub fn job(change: impl FnOnce(&mut rscaler_model::Job)) -> Spec {
     let mut job = rscaler_model::Job {
         is_release: false,
         pins_files: false,
+        checks: Default::default(),
         queues_by_cluster: false,
         rolls_back: false,
         per_cluster: Vec::new(),

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use rscaler_client::Client;
-use rscaler_model::FollowedInventory;
+use rscaler_model::{Cluster, FollowedInventory};
 use rscaler_types::{Kind, Time};
 use serde_json::{Value, json};
 
@@ -36,7 +36,8 @@ pub(crate) async fn print(
         };
         for mut object in items {
             let name = field(&object, "name");
-            if kind == Kind::Token && is_made_by_rscaler(&object) {
+            let is_derived = kind == Kind::Counter && name.starts_with(Cluster::HEALTH_COUNTERS);
+            if is_derived || kind == Kind::Token && is_made_by_rscaler(&object) {
                 continue;
             }
             if kind == Kind::Token && has_expired(&object) {

@@ -54,7 +54,7 @@ impl Headings {
 
     fn of_rollback(&mut self, run: &Run, rollout: &Rollout, group: &[Task]) -> Option<String> {
         let step = run.steps.get(group.first()?.step as usize)?;
-        let is_work = !matches!(step.kind.as_str(), "email" | "webhook" | "pause" | "verify");
+        let is_work = !matches!(step.kind.as_str(), "email" | "webhook" | "pause" | "verify" | "check");
         if !is_work || !matches!(step.when, When::Failed | When::Cancelled) {
             return None;
         }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use clap::Args;
 use rscaler_client::Client;
-use rscaler_model::{ActionKind, CommandAction};
 use rscaler_types::{
     Action, Kind, MachineStep, Name, Parameter, Percent, Resource, Retry, RunRequest, RunStarted, Selector,
     Span, Text,
@@ -166,17 +165,6 @@ impl RunArgs {
         if selects_one_host { self.hosts.single() } else { None }
     }
 
-    /// Whether the command reboots hosts and is limited to some hosts at a time. That limit is unreliable, because the script ends before
-    /// its host goes down.
-    fn reboots_in_batches(&self) -> bool {
-        let limits_hosts_at_a_time =
-            [self.batch, self.canary, self.parallelism].into_iter().flatten().any(|hosts| hosts > 0);
-        let script = rscaler_model::Value::Inline(self.command.join(" "));
-        limits_hosts_at_a_time
-            && rscaler_model::Action::of(ActionKind::Command(CommandAction::of(script)))
-                .has_rebooting_script()
-    }
-
     async fn start(self, client: &Client) -> Result<RunStarted, Failure> {
         if let Some(node) = self.single_node() {
             return Ok(client.run_on_node(node.as_str(), &self.request(client).await?).await?);
@@ -296,12 +284,6 @@ async fn confirm_many(client: &Client, selector: &Selector) -> Done {
 
 pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
     args.hosts.warn_of_typo();
-    if args.reboots_in_batches() {
-        eprintln!(
-            "warning: the script reboots, and the next hosts begin before these are back, so all may be down together. \
-             Use a job with `batch` and the step `{{reboot: true}}`, which waits for each host"
-        );
-    }
     if args.dry_run {
         return dry_run(client, format, &args).await;
     }

@@ -55,8 +55,8 @@ const STALLED_AFTER: Duration = Duration::from_secs(1);
 /// How often one attempt may start its script. Each start has its own marker.
 const STARTS_MAX: u64 = 8;
 
-const LEFT_IN_BACKGROUND: &str = "warning: a program that the script left in the background dies when it next \
-    prints. To keep it, redirect its output: `nohup PROGRAM >/dev/null 2>&1 &`";
+const LEFT_IN_BACKGROUND: &str = "a program that the script left in the background dies when it next prints, because nothing on the \
+    host may read its output. Redirect that: `nohup PROGRAM >/dev/null 2>&1 &`";
 
 pub(super) struct CommandExecutor {
     handle: Handle,
@@ -226,9 +226,8 @@ impl ScriptAttempt<'_> {
             };
             let has_volatile_marker = prepared.has_volatile_marker();
             match self.follow(prepared.run()).await {
-                // The remark goes into the reason, not into the output, because programs read the output.
-                Ok(Finished { outcome: CommandEnd::Exited(0), left_processes: true, .. }) => {
-                    return ending(EndingResult::Succeeded, Some(0), LEFT_IN_BACKGROUND);
+                Ok(Finished { outcome: CommandEnd::Exited(0), breaks_pipe: true, .. }) => {
+                    return ending(EndingResult::Failed, Some(0), LEFT_IN_BACKGROUND);
                 }
                 // Its result is unknown, so that no retry starts a second copy beside these processes.
                 Ok(Finished { survivors, .. }) if !survivors.is_empty() => {

@@ -16,7 +16,7 @@ use tokio::time::sleep_until;
 use tokio_util::sync::CancellationToken;
 
 use super::pipes::Pipes;
-use super::script::Script;
+use super::script::{NO_RESULT, Script};
 use super::step::Step;
 use crate::control::missed_hosts::{Logins, end_failure, end_success};
 use crate::control::{close_gateway, open_gateway, talk};
@@ -78,12 +78,8 @@ impl Job<'_> {
         if let Some(ended) = result {
             return Ok(ended);
         }
-        let exceeded = timeout(EXIT_TIMEOUT, self.script.exceeded()).await.ok().flatten();
-        Ok(ending(
-            EndingResult::Failed,
-            None,
-            exceeded.unwrap_or("the script's process ended without a result"),
-        ))
+        let why = timeout(EXIT_TIMEOUT, self.script.why_ended()).await.ok().flatten();
+        Ok(ending(EndingResult::Failed, None, why.as_deref().unwrap_or(NO_RESULT)))
     }
 
     /// Waits for the result, until the job is `over`. `None` if it ended without one.

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
-use tokio::process::{Child, ChildStdout};
+use tokio::process::{Child, ChildStderr, ChildStdout};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::AbortHandle;
 
@@ -29,6 +29,7 @@ use rscaler_sandbox::{Confinement, Process, User};
 
 /// One answer of the process may have at most this many bytes.
 const ANSWER_BYTES_MAX: u64 = 1024;
+pub(super) const NO_RESULT: &str = "the script's process ended without a result";
 /// The Python module that runs scripts.
 pub(super) const MODULE: &str = "rscaler_fabric";
 
@@ -70,7 +71,8 @@ pub(super) struct Script {
     jobs: Arc<SharedJobs>,
     user: User,
     interpreter: PathBuf,
-    exceeded: watch::Receiver<Option<&'static str>>,
+    /// Why the process has ended, once it has.
+    end: watch::Receiver<Option<String>>,
     /// Aborting this closes the input of the process, which ends it.
     request_writer: AbortHandle,
 }
@@ -126,18 +128,25 @@ impl Script {
         };
         let mut script = rscaler_sandbox::Script::new(&confinement, &interpreter);
         script.command.arg("-uB").arg(runner.join(MODULE)).arg("serve").arg(kind.to_string());
-        script.command.stdout(Stdio::piped());
+        script.command.stdout(Stdio::piped()).stderr(Stdio::piped());
         let Process { mut supervisor, input, user } = script.start().context("Python can't be started")?;
         let answers = supervisor.stdout.take().context("Python has no pipes")?;
+        let errors = supervisor.stderr.take().context("Python has no pipes")?;
         let jobs = Arc::new(Mutex::new(Some(Jobs::default())));
         let (requests, to_send) = mpsc::unbounded_channel();
         let request_writer = tokio::spawn(write_requests(input, to_send)).abort_handle();
         let reading = read_answers(supervisor, answers, Arc::clone(&jobs), request_writer.clone());
-        let (exceeded_sender, exceeded) = watch::channel(None);
+        let (ended, end) = watch::channel(None);
         tokio::spawn(async move {
-            exceeded_sender.send_replace(reading.await.and_then(rscaler_sandbox::exceeded))
+            let (status, last_line) = tokio::join!(reading, log_errors(errors));
+            ended.send_replace(
+                status
+                    .and_then(rscaler_sandbox::exceeded)
+                    .map(str::to_string)
+                    .or_else(|| Some(format!("{NO_RESULT}: {}", last_line?))),
+            )
         });
-        Ok(Script { source, files, requests, jobs, user, interpreter, exceeded, request_writer })
+        Ok(Script { source, files, requests, jobs, user, interpreter, end, request_writer })
     }
 
     /// Whether its process can start jobs.
@@ -158,12 +167,12 @@ impl Script {
         self.files.copy(job, self.user).await
     }
 
-    /// Why the process was killed, if it has exceeded a limit. Waits until it has ended, if it is about to.
-    pub(super) async fn exceeded(&self) -> Option<&'static str> {
+    /// Why the process has ended, if it has exceeded a limit or printed an error. Waits until it has ended, if it is about to.
+    pub(super) async fn why_ended(&self) -> Option<String> {
         if self.is_running() {
             return None;
         }
-        *self.exceeded.clone().wait_for(Option::is_some).await.ok()?
+        self.end.clone().wait_for(Option::is_some).await.ok()?.clone()
     }
 
     /// Writes the `ssh` that leads a job to its gateway, and returns its directory.
@@ -230,6 +239,19 @@ async fn write_requests(mut process: UnixStream, mut requests: mpsc::UnboundedRe
             return;
         }
     }
+}
+
+/// Logs what the process itself prints, and returns the last line of it.
+async fn log_errors(errors: ChildStderr) -> Option<String> {
+    let mut errors = BufReader::new(errors);
+    let mut last = None;
+    let mut line = Vec::new();
+    while let Ok(1..) = (&mut errors).take(ANSWER_BYTES_MAX).read_until(b'\n', &mut line).await {
+        let text = String::from_utf8_lossy(&std::mem::take(&mut line)).trim().to_string();
+        tracing::warn!(text, "the process of a Fabric script has printed an error");
+        last = Some(text).filter(|text| !text.is_empty()).or(last);
+    }
+    last
 }
 
 /// Reads which jobs have ended, until the process ends.

@@ -44,9 +44,6 @@ pub(super) struct Step {
     is_together: bool,
     /// Whether this job is a canary, after which several nodes may begin at once or fail.
     is_canary: bool,
-    is_project: bool,
-    /// Whether the step has a form that 0.1.0 lacked. Only then is a questionable script refused. Otherwise it gets a warning.
-    is_strict: bool,
 }
 
 impl Step {
@@ -110,8 +107,6 @@ impl Step {
             apart_for: field_that_needs_separate_jobs(&work.action),
             is_canary,
             is_stated: fab.is_some(),
-            is_project: work.action.kind.in_project().is_some(),
-            is_strict: fab.is_some() || state.job_of(task.run).is_some(),
             parallelism: spread.parallelism,
             is_together: work.action.is_one_fab() || task.node.is_none(),
         })

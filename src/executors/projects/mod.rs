@@ -73,10 +73,7 @@ impl ProjectExecutor {
     /// # Errors
     /// How the task ends if there is none.
     pub(super) async fn prepare(&self, project: &Name, work: &Work) -> Result<(), Ending> {
-        let used = match used(&self.handle, work.task.run, project) {
-            Some(used) => used,
-            None => while_wanted(work, FETCHING, self.choose(project, work)).await?,
-        };
+        let used = self.version(project, work).await?;
         if let Some(why) = &used.stale {
             work.output
                 .note(&format!("project {project} could not be fetched, so its last version is used: {why}"));
@@ -93,12 +90,24 @@ impl ProjectExecutor {
         Ok(())
     }
 
+    /// The version of `project` that the task's run uses. The first task that asks chooses it.
+    ///
+    /// # Errors
+    /// How the task ends if there is none.
+    pub(super) async fn version(&self, project: &Name, work: &Work) -> Result<Arc<UsedVersion>, Ending> {
+        match used(&self.handle, work.task.run, project) {
+            Some(used) => Ok(used),
+            None => Ok(while_wanted(work, FETCHING, self.choose(project, work)).await?),
+        }
+    }
+
     async fn choose(&self, project: &Name, work: &Work) -> anyhow::Result<Arc<UsedVersion>> {
         let run = work.task.run;
         let git = self.repository(project)?;
         let (has_version, is_synced) = self
             .handle
             .read(|state| (state.current_version(project).is_some(), state.is_synced_by(run, project)));
+        let is_release = self.handle.read(|state| state.is_of_release(&work.task));
         let fetch_lock = self.fetch_lock(project);
         // Hold the lock until the run has its version, so that its other tasks don't fetch again.
         let mut stale = None;
@@ -112,7 +121,7 @@ impl ProjectExecutor {
             None if !has_version => {
                 bail!("project `{project}` has no files yet: upload them with `rscaler projects push`");
             }
-            Some(git) if !has_version || git.sync != SyncPolicy::OnRequest && !is_synced => {
+            Some(git) if !has_version || git.sync.fetches(is_release) && !is_synced => {
                 let may_fail = has_version && git.sync == SyncPolicy::EachRun;
                 // Limit the fetch, so that a hanging server leaves time for the work itself. This includes waiting for another run's
                 // fetch.

@@ -277,6 +277,7 @@ fn needs_permit(about: &Subject) -> bool {
         about,
         Subject::Input(_)
             | Subject::Reconnect(_)
+            | Subject::ReadNow { .. }
             | Subject::Incidents
             | Subject::Outage
             | Subject::Steadiness

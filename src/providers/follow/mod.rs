@@ -4,6 +4,7 @@
 //! issues shows the problems in that report. A slow inventory delays only its own cluster.
 
 mod compare;
+mod host_keys;
 mod inventory;
 mod old_mutes;
 mod probes;

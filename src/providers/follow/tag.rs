@@ -12,7 +12,7 @@ use rscaler_model::{FollowReport, FollowedTag, Kind, Name, Node, Object, Spec};
 use rscaler_state::{State, ownership};
 use rscaler_types::Ec2Instance;
 
-use super::{Round, jvms_of, one_group_each};
+use super::{Round, host_keys, jvms_of, one_group_each};
 use crate::AccessError;
 use crate::judge::is_ephemeral_address;
 use rscaler_cloud::InstanceState;
@@ -50,6 +50,8 @@ pub(super) async fn follow(round: &Round<'_>, tag: &FollowedTag) -> Result<Follo
         Err(why) => report.refused.push(format!("its instances that do not run can't be looked at: {why}")),
     }
     report.refused.extend(round.change(&one_group_each(changes)).await);
+    let running = running.iter().map(|instance| instance.instance.as_str()).collect();
+    report.refused.extend(host_keys::record(round, tag, &running).await);
     Ok(report)
 }
 
@@ -232,6 +234,52 @@ mod tests {
             assert_eq!(old.is_unconfirmed(None), is_restored);
             assert_eq!(old.is_unconfirmed(Some(&states)), is_unconfirmed);
             assert_eq!(old.deletion(&states).is_some(), is_deleted);
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs moto"]
+    async fn a_new_instance_gets_the_host_keys_on_its_console_if_its_profile_is_strict() {
+        const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILLAZA/h+w4ULOEAo/tKFL/Ym6aqCW6bwBs2yErfGjG6";
+        let world = World::start().await;
+        let cloud = Cloud::start().await;
+        let credentials = Some(Credential::Secret(name("aws")));
+        world.put_secret("aws", r#"{"access_key_id": "test", "secret_access_key": "test"}"#).await;
+        world
+            .put(
+                "aws",
+                Spec::Ec2Profile(Box::new(rscaler_model::Ec2Profile { credentials, ..profile(&cloud.url) })),
+            )
+            .await;
+        let mut strict =
+            rscaler_state::testing::profile(None).get::<rscaler_model::SshProfile>().unwrap().clone();
+        strict.host_key = rscaler_model::HostKeyPolicy::Strict;
+        world.put("strict", Spec::SshProfile(strict.into())).await;
+        let tag = FollowedTag {
+            ec2_profile: name("aws"),
+            key: "Name".into(),
+            value: "db".into(),
+            ssh_profile: Some(name("strict")),
+        };
+        world.put("db", Spec::Cluster(Cluster { follow: Some(tag), ..Cluster::default() })).await;
+        let launch = [
+            ("Action", "RunInstances"),
+            ("ImageId", "ami-12c6146b"),
+            ("MinCount", "1"),
+            ("MaxCount", "1"),
+            ("TagSpecification.1.ResourceType", "instance"),
+            ("TagSpecification.1.Tag.1.Key", "Name"),
+            ("TagSpecification.1.Tag.1.Value", "db"),
+        ];
+        cloud.call("ec2", &launch).await;
+        let reach = (std::sync::Arc::clone(&world.targets), world.pool.clone());
+        let providers = Providers::new(world.handle.clone(), "plane".to_string(), reach, None);
+        let booted =
+            format!("-----BEGIN SSH HOST KEY KEYS-----\n{KEY} root@db\n-----END SSH HOST KEY KEYS-----\n");
+        for (console, keys) in [("booting", 0), (&booted, 1)] {
+            cloud.set_console(console);
+            crate::follow::tests::follow_now(&world, &providers, "db").await;
+            assert_eq!(world.handle.read(|state| state.host_keys(&name("db")).len()), keys);
         }
     }
 

@@ -59,6 +59,7 @@ pub(super) fn spawn(connection: Connection, session: Session, request: Request, 
         inner,
         request,
         group: ready.group,
+        pipes: ready.pipes,
         cancel: cancel.clone(),
         wind_down: wind_down.clone(),
         linger: None,
@@ -78,6 +79,8 @@ struct Drive {
     _use: Connection,
     request: Request,
     group: u32,
+    /// See [`Ready::pipes`].
+    pipes: Option<[u64; 2]>,
     cancel: CancellationToken,
     /// Asks to cancel the command once its pending output has been read. See [`Running::wind_down`].
     wind_down: CancellationToken,
@@ -117,6 +120,11 @@ impl Drive {
         });
         let mut result = self.watch(&mut session, &send).await;
         feeding.abort();
+        if let Ok(finished @ Finished { outcome: CommandEnd::Exited(_), left_processes: true, .. }) =
+            &mut result
+        {
+            finished.breaks_pipe = !self.keep_reading(&mut session).await;
+        }
         drop(session);
         // The script's shell has ended, but other processes may take longer.
         if let (Ok(finished), Some(ending)) = (&mut result, self.ending.take()) {
@@ -195,6 +203,23 @@ impl Drive {
         }
     }
 
+    /// Has the node read what programs in the background print from now on. Returns whether they survive the end of the session.
+    async fn keep_reading(&mut self, session: &mut Session) -> bool {
+        let Some(pipes) = self.pipes else { return false };
+        let password = self.request.sudo.as_ref().and_then(|sudo| sudo.password.as_ref());
+        let request = Request {
+            timeout: KILL_TIMEOUT,
+            start_within: KILL_TIMEOUT,
+            ..Request::new(script::keep_reading(pipes, password))
+        };
+        tokio::select! {
+            biased;
+            // The session must be read meanwhile, or it would block the connection.
+            () = async { while !matches!(next_event(session, None).await, Some(Event::Closed) | None) {} } => true,
+            kept = timeout(END_TIMEOUT, run_beside(&self.inner, request)) => matches!(kept, Ok(Ok((CommandEnd::Exited(0), _)))),
+        }
+    }
+
     fn take(&mut self, stream: Stream, data: &[u8]) {
         self.output_bytes += data.len() as u64;
         self.waiting.put(stream, data);
@@ -261,6 +286,7 @@ impl Drive {
             output_bytes: self.output_bytes,
             has_all_output,
             left_processes,
+            breaks_pipe: false,
             survivors: Vec::new(),
         }
     }
@@ -280,15 +306,15 @@ pub(super) async fn end_processes(
         start_within: KILL_TIMEOUT,
         ..Request::new(end_programs::script(Some(group), grace, None))
     };
-    let Ok(Ok(printed)) = timeout(grace + END_TIMEOUT, run_beside(&inner, request)).await else {
+    let Ok(Ok((_, printed))) = timeout(grace + END_TIMEOUT, run_beside(&inner, request)).await else {
         debug!(host = %inner.endpoint.address(), group, "the processes of a command could not be ended");
         return Vec::new();
     };
     String::from_utf8_lossy(&printed).lines().map(str::to_string).collect()
 }
 
-/// Runs a short script that serves a command, and so must not wait behind other commands. Returns its standard output.
-async fn run_beside(inner: &Arc<Inner>, request: Request) -> Result<Vec<u8>, Error> {
+/// Runs a short script that serves a command, and so must not wait behind other commands. Returns its end and its standard output.
+async fn run_beside(inner: &Arc<Inner>, request: Request) -> Result<(CommandEnd, Vec<u8>), Error> {
     let soon = Instant::now() + KILL_TIMEOUT / 5;
     match start::begin(inner.clone(), request.clone(), soon).await {
         Ok(running) => output_of(running).await,
@@ -306,9 +332,9 @@ async fn run_beside(inner: &Arc<Inner>, request: Request) -> Result<Vec<u8>, Err
     }
 }
 
-async fn output_of(running: Running) -> Result<Vec<u8>, Error> {
-    let (_, stdout, _) = running.collect(SURVIVORS_BYTES_MAX).await?;
-    Ok(stdout)
+async fn output_of(running: Running) -> Result<(CommandEnd, Vec<u8>), Error> {
+    let (finished, stdout, _) = running.collect(SURVIVORS_BYTES_MAX).await?;
+    Ok((finished.outcome, stdout))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -218,6 +218,8 @@ pub struct Finished {
     pub has_all_output: bool,
     /// Whether processes that it started still run and hold its output open. They are not killed.
     pub left_processes: bool,
+    /// Whether those processes get SIGPIPE at their next output. For a command with a [`Fence`], the node mostly goes on reading it.
+    pub breaks_pipe: bool,
     /// If the command was ended, the processes that have survived SIGKILL, each as `PID (NAME)`.
     pub survivors: Vec<String>,
 }

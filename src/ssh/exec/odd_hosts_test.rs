@@ -173,12 +173,13 @@ async fn nothing_is_lost_on_dropbear_which_closes_new_sessions_when_others_end()
     assert_eq!((finished.has_all_output, stdout, stderr), (true, b"copied\n".to_vec(), Vec::new()));
     connection.delete_held(&hold, None).await.unwrap();
 
-    for (script, is_warned) in [("sleep 5 &", true), ("exec >/dev/null 2>&1; sleep 5 &", false)] {
+    for (script, is_refused) in [("sleep 5 &", true), ("exec >/dev/null 2>&1; sleep 5 &", false)] {
         let running = connection.exec(fenced(script, &token("dropbear"), 1, None)).await.unwrap();
-        let (_, _, stderr) = running.collect(1000).await.unwrap();
+        let (finished, _, stderr) = running.collect(1000).await.unwrap();
+        let is_explained = String::from_utf8_lossy(&stderr).contains("left in the background");
         assert_eq!(
-            String::from_utf8_lossy(&stderr).contains("left in the background"),
-            is_warned,
+            (finished.outcome, is_explained),
+            (CommandEnd::Exited(is_refused.into()), is_refused),
             "{script}"
         );
     }

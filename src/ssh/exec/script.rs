@@ -2,6 +2,7 @@
 
 use super::super::interpreter::{self, OWN_PLACE};
 use super::super::quote::{BOOT, EMPTY_ANSWERS, line_word, word};
+use super::super::secret::Secret;
 use super::super::state::Tools;
 use super::{Fence, Request};
 
@@ -27,19 +28,20 @@ const SETSID: &str = "if setsid -w true; then set -- setsid -w; _t=${_t}s; fi </
 /// of the server, and ending it would end the connection.
 const PLAIN_SETSID: &str = r#"if command -v setsid >/dev/null; then set -- setsid "$@"; fi"#;
 
-/// Keeps the reading ends of stdout and stderr open; see [`super::attach`]. `$_k` says whether that worked.
+/// Keeps the reading ends of stdout and stderr open; see [`super::attach`]. `$_k` says whether that worked, and `$_n` has their inodes.
 const KEEP_PIPES: &str = r#"_k=/proc/$$/fd
 [ -p $_k/1 ] && [ -r $_k/1 ] && [ -p $_k/2 ] && [ -r $_k/2 ] && command exec 8<$_k/1 9<$_k/2 || _k=
+[ -z "$_k" ] || { set -- $(ls -Li $_k/8 $_k/9 2>/dev/null); _n=" $1,$3"; }
 "#;
 
-/// Under Dropbear, prints a warning if a background program still holds the output open. The peer can't notice that itself, because
+/// Under Dropbear, fails the script if a background program still holds the output open. The peer can't go on reading that, because
 /// Dropbear closes a session as soon as its shell ends.
-const WARN_OF_BACKGROUND: &str = r#"if [ $_c = 0 ] && { read -r _g </proc/$PPID/comm; } 2>/dev/null && [ "$_g" = dropbear ]; then
+const REFUSE_BACKGROUND: &str = r#"if [ $_c = 0 ] && { read -r _g </proc/$PPID/comm; } 2>/dev/null && [ "$_g" = dropbear ]; then
     for _g in /proc/[0-9]*/fd/[12]; do
       case $_g in /proc/$$/*) continue;; esac
       [ "$_g" -ef /proc/$$/fd/1 ] || [ "$_g" -ef /proc/$$/fd/2 ] || continue
-      echo 'rscaler: a program that the script left in the background dies when it next prints. To keep it, redirect its output' >&2
-      break
+      echo 'rscaler: a program that the script left in the background dies when it next prints: redirect its output' >&2
+      _c=1; break
     done
   fi"#;
 
@@ -126,13 +128,13 @@ case $_t in *t*) set -- "$@" timeout -k {grace} {seconds};; esac
     let inner = word(INNER);
     let run = match terminal {
         Terminal::No => {
-            format!(r#"{own_group}{relay}"$@" sh -c {inner} sh {nonce} "{marker}" "$_t$_v $_u" "$_i""#)
+            format!(r#"{own_group}{relay}"$@" sh -c {inner} sh {nonce} "{marker}" "$_t$_v $_u$_n" "$_i""#)
         }
         // Get the terminal from `script`, and route input and output around it: sudo only needs it to exist. A terminal of the SSH
         // session would echo the password, cut long lines and mix stdout with stderr.
         Terminal::Yes | Terminal::AfterRefusal => format!(
             r#"command -v script >/dev/null || echo {NO_SCRIPT} >&2
-{relay}_p={inner} _f={marker} _t="$_t$_v $_u" _i=$_i SHELL=/bin/sh script -qec "exec $* "'sh -c "$_p" sh {nonce} "$_f" "$_t" "$_i" \
+{relay}_p={inner} _f={marker} _t="$_t$_v $_u$_n" _i=$_i SHELL=/bin/sh script -qec "exec $* "'sh -c "$_p" sh {nonce} "$_f" "$_t" "$_i" \
 <&3 >&4 2>&5 3<&- 4>&- 5>&-' /dev/null 3<&0 4>&1 5>&2 </dev/null >/dev/null 2>&1"#
         ),
     };
@@ -142,7 +144,7 @@ case $_t in *t*) set -- "$@" timeout -k {grace} {seconds};; esac
     };
     let program = format!(
         r#"trap : HUP PIPE
-_f=; _v=; _k=
+_f=; _v=; _k=; _n=
 _u={user}
 {claim}_i=
 {place}set --
@@ -150,10 +152,10 @@ _u={user}
 _c=$?
 [ -z "$_i" ] || rm -f "$_i"
 if [ -n "$_f" ]; then
+  {REFUSE_BACKGROUND}
   _s=
   while read -r _w _x; do _s=$_w; done <"$_f"
   if [ "$_s" = started ]; then printf 'finished %s\n' "$_c"; else printf 'aborted\n'; _k=; fi >>"$_f"
-  {WARN_OF_BACKGROUND}
   {KEEP_LAST_OUTPUT}
 fi
 exit $_c
@@ -167,7 +169,7 @@ const NO_SCRIPT: &str = "'sudo wants a terminal (requiretty). Install the progra
 
 /// The inner program. It runs as the user that the script runs as, reports its process group, which must be killed to end the
 /// script, and waits for line 2. If that line is incomplete, it runs nothing. Its arguments: `$1` is the nonce, `$2` the
-/// marker, `$3` what the outer program found out about the node ([`Tools`], and `v` if the marker is in memory), `$4` the file for the script, if it needs one.
+/// marker, `$3` what the outer program found out about the node ([`Tools`], `v` if the marker is in memory, and the inodes of the pipes), `$4` the file for the script, if it needs one.
 /// `$n` is a newline; line 2 uses it.
 const INNER: &str = r#"exec 8<&- 9<&-
 n=${IFS#??}
@@ -296,6 +298,28 @@ for _o in "$HOME/.rscaler/{token}"@* "/var/tmp/rscaler-$_u/{token}"@* "/dev/shm/
   _no "$_b" "$_s"
 done
 {KEEP_PIPES}"#
+    )
+}
+
+/// Leaves a `cat` on each pipe with one of the inodes `$@` that a process still holds. Fails if it finds none.
+const KEEP_READING: &str = r#"cd /; _c=1
+for _n; do
+  for _p in $(ls -lq /proc/[0-9]*/fd/[1-9] 2>/dev/null | sed -n "s|.* \(/proc/[^ ]*\) -> pipe:.$_n.\$|\1|p"); do
+    if command exec 3<"$_p"; then cat <&3 >/dev/null 2>&1 & _c=0; break; fi 2>/dev/null
+  done
+done
+exit $_c"#;
+
+/// The script that goes on reading the pipes of a finished command, so that a program in the background survives its next output. It
+/// tries sudo if the program is one of another user.
+pub(super) fn keep_reading([stdout, stderr]: [u64; 2], sudo_password: Option<&Secret>) -> String {
+    let sudo = match sudo_password {
+        Some(password) => format!("printf '%s\\n' {} | sudo -S", word(password.expose())),
+        None => "sudo -n".to_string(),
+    };
+    format!(
+        r#"set -- sh -c {} sh {stdout} {stderr}; {{ "$@" || {sudo} -- "$@"; }} </dev/null >/dev/null 2>&1"#,
+        word(KEEP_READING)
     )
 }
 

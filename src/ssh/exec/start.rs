@@ -118,6 +118,8 @@ pub(super) struct Ready {
     pub(super) group: u32,
     /// The nonce of the outer program.
     pub(super) nonce: String,
+    /// The inodes of the pipes for stdout and stderr, if other sessions can open them.
+    pub(super) pipes: Option<[u64; 2]>,
     has_volatile_marker: bool,
 }
 
@@ -194,15 +196,17 @@ impl<'a> Dialogue<'a> {
             // A process group of 0 or 1 is not accepted, because `kill` would treat it as a request to signal all processes.
             (["ready", group, found @ ..], _) => {
                 if self.inner.tools.get().is_none()
-                    && let [found, user] = found
+                    && let [found, user, ..] = found
                     && let Some(tools) = Tools::read(found, user)
                 {
                     // An error is ignored. It means that a concurrent command has already stored the same result.
                     let _ = self.inner.tools.set(tools);
                 }
                 let has_volatile_marker = found.first().is_some_and(|flags| flags.contains('v'));
+                let inodes = found.get(2).and_then(|inodes| inodes.split_once(','));
+                let pipes = inodes.and_then(|(stdout, stderr)| Some([stdout.parse().ok()?, stderr.parse().ok()?]));
                 let group = group.parse().ok().filter(|group| *group > 1);
-                group.map(|group| Ready { group, nonce, has_volatile_marker }).ok_or_else(|| {
+                group.map(|group| Ready { group, nonce, pipes, has_volatile_marker }).ok_or_else(|| {
                     let why =
                         "it does not report the process group of a command, so the command could not be ended";
                     self.inner.refused(why)

@@ -363,6 +363,26 @@ async fn dropped_command_is_ended() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd, dash"]
+async fn a_program_in_the_background_survives_its_output_after_the_session() {
+    let node = Node::start("/bin/dash").await;
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::set_permissions(directory.path(), std::os::unix::fs::PermissionsExt::from_mode(0o777)).unwrap();
+    let [go, done] = ["go", "done"].map(|name| directory.path().join(name));
+    // It prints more than a pipe holds, on both streams.
+    let script = format!(
+        "setsid sh -ec 'for _ in $(seq 600); do [ -e {} ] && break; sleep 0.1; done; seq 99999; seq 99999 >&2; touch {}' &",
+        go.display(),
+        done.display()
+    );
+    let (finished, ..) = node.run(fenced(&script, &token("background"), 1, None)).await;
+    assert!(finished.left_processes && !finished.breaks_pipe, "{finished:?}");
+    node.run(Request::new(format!("touch {}", go.display()))).await;
+    eventually("it has printed", Duration::from_secs(30), || done.exists()).await;
+    node.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn process_left_behind_is_reported_and_does_not_hold_up_the_end() {
     let mark = odd_seconds();
     let node = Node::start("/bin/dash").await;

@@ -4,6 +4,7 @@ pub(super) mod alone;
 pub(super) mod ansible;
 pub(super) mod ansible_programs;
 pub(super) mod ansible_project;
+mod checks;
 pub(super) mod confine;
 pub(super) mod dying;
 pub(super) mod fabfiles;

@@ -1,7 +1,7 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Locator, Page } from "@playwright/test";
-import { accessible, ask, expect, logIn, logInByForm, PASSWORD, saveEnded, shot, test, visit } from "./fixture";
+import { accessible, ask, expect, logIn, logInByForm, PASSWORD, shot, test, visit } from "./fixture";
 
 const stored = async (path: string) => (await ask("GET", `${path}?consistency=linearizable`, undefined, 0)).json();
 
@@ -240,16 +240,20 @@ test("a Fabric action needs four fields, offers the tasks of its file, and waits
   await ask("DELETE", "files/shop-fabfile.py", undefined, 0);
 });
 
-test("a health check and the check of a release are written from a URL, with one probe", async ({ page }) => {
+test("a URL becomes the cluster's health check, which a job then waits for", async ({ page }) => {
   const site = createServer((request, response) => response.writeHead(request.url === "/typo" ? 404 : 200).end("up"));
   await new Promise<void>((done) => site.listen(0, "127.0.0.1", done));
-  const url = `http://127.0.0.1:${(site.address() as AddressInfo).port}/up?name=a`;
+  const url = `http://127.0.0.1:${(site.address() as AddressInfo).port}/up`;
   const dialog = page.getByRole("dialog");
   const useUrl = async (text: string) => {
     await dialog.getByRole("textbox", { name: "URL" }).fill(text);
     await dialog.getByRole("button", { name: "Use this URL" }).click();
   };
-  await logIn(page, "ada", 0, "/admin/clusters/web");
+  await logIn(page, "ada", 0, "/admin/jobs/+new");
+  await page.getByRole("textbox", { name: "Name" }).fill("answering");
+  await choose(page.getByRole("combobox", { name: "Cluster" }), "web");
+  await page.getByRole("textbox", { name: "Script", exact: true }).fill("true");
+  await page.getByRole("button", { name: "Add a check" }).click();
   await page.getByRole("button", { name: "Check that a URL answers" }).click();
   await useUrl("https://shop.example.com/");
   await expect(dialog).toContainText("so that each host is checked");
@@ -258,33 +262,27 @@ test("a health check and the check of a release are written from a URL, with one
   await useUrl(new URL("/typo", url).href);
   await expect(dialog).toContainText("404");
   await expect(dialog.getByRole("button", { name: "Use it anyway" })).toBeVisible();
-  expect((await ask("GET", "counters/web_answers", undefined, 0)).status).toBe(404);
+  expect((await stored("clusters/web")).health).toBeUndefined();
   await useUrl(url);
   await expect(dialog).toBeHidden();
-  await expect(page.getByRole("button", { name: "Check that a URL answers" })).toBeVisible();
-  await page.getByRole("button", { name: "Save", exact: true }).click();
-  await expect.poll(async () => (await stored("clusters/web")).unhealthy).toBe('probe_success{job="web_answers"} == 0');
-  expect(await stored("counters/web_answers")).toMatchObject({ probe: true, via: "ssh", clusters: ["web"] });
-  await saveEnded(page);
-  await ask("PATCH", "clusters/web", { unhealthy: null }, 0);
-  await ask("PATCH", "counters/web_answers", { interval: "1s" }, 0);
-
-  await visit(page, "/admin/jobs/+new");
-  await page.getByRole("textbox", { name: "Name" }).fill("answering");
-  await choose(page.getByRole("combobox", { name: "Cluster" }), "web");
-  await page.getByRole("textbox", { name: "Script", exact: true }).fill("true");
-  await page.getByRole("button", { name: "Add a check" }).click();
-  await page.getByRole("button", { name: "Check that a URL answers" }).click();
-  await expect(dialog).toContainText("This also turns off “Fail at the first bad reading”");
-  await useUrl(url);
-  await expect(dialog).toBeHidden();
+  await page.getByRole("checkbox", { name: "It is a release" }).check();
+  await expect(page.getByRole("region", { name: "Pace" })).toContainText(url);
+  await shot(page, "release-form");
   await page.getByRole("button", { name: "Create job" }).click();
   await expect(page).toHaveURL(/\/jobs\/answering$/);
-  expect((await stored("jobs/answering")).steps[1].verify).toBe('probe_success{job="web_answers"} == 1');
+  expect(await stored("jobs/answering")).toMatchObject({ checks: true, drain: true, steps: [{ script: "true" }] });
   const { run } = await (await ask("POST", "jobs/answering/run", {}, 0)).json();
-  await expect.poll(async () => (await stored(`runs/${run}`)).state, { timeout: 30_000 }).toBe("succeeded");
+  await expect.poll(async () => (await stored(`runs/${run}`)).state, { timeout: 60_000 }).toBe("succeeded");
+  await visit(page, `/runs/${run}`);
+  await page.getByRole("button", { name: "web01, step 2: succeeded" }).click();
+  await expect(page.getByRole("log")).toContainText("passed the health check");
+  await shot(page, "release-checks");
+
+  await visit(page, "/admin/clusters/web");
+  await expect(page.getByRole("textbox", { name: "Health check" })).toHaveValue(url);
+  await shot(page, "cluster-health");
   await page.close();
   await ask("DELETE", "jobs/answering", undefined, 0);
-  await ask("DELETE", "counters/web_answers", undefined, 0);
+  await ask("PATCH", "clusters/web", { health: null }, 0);
   site.close();
 });

@@ -79,7 +79,7 @@ fn was_too_late(state: &State, name: &Name, edited: Timestamp) -> bool {
     let Some(progress) = state.schedule_progress(name) else { return false };
     let too_late = progress.applied + Schedule::TOO_LATE;
     let has_run =
-        progress.run.is_some_and(|run| state.run(run).is_none_or(|run| run.created >= progress.applied));
+        progress.run.is_some_and(|run| state.run(run).is_some_and(|run| run.created >= progress.applied));
     if has_run || edited >= progress.applied || !progress.waiting.is_empty() {
         return false;
     }

@@ -229,6 +229,20 @@ impl Querier {
         Ok(())
     }
 
+    /// The counters that have stored series which an expression reads.
+    pub(crate) fn counters_behind(
+        &self,
+        inputs: &Inputs,
+        query: &FreshnessQuery<'_>,
+    ) -> Result<BTreeSet<Name>, StorageError> {
+        let mut counters = BTreeSet::new();
+        for input in &inputs.selectors {
+            counters
+                .extend(self.sources(&whole_metric(input), query)?.into_keys().map(|source| source.counter));
+        }
+        Ok(counters)
+    }
+
     /// The first metric of an expression that has had no series for a day, whatever its other labels are.
     pub(crate) fn unknown_metric(&self, inputs: &Inputs, at: Timestamp) -> Option<String> {
         inputs.selectors.iter().find_map(|input| {

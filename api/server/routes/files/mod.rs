@@ -17,7 +17,6 @@ use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use crate::puts::SMALL_BYTES_MAX;
 use crate::request::{Request, missing};
-use crate::routes::resources::consequences;
 use rscaler_access::{Access, On};
 use rscaler_types::Problem;
 use rscaler_types::{FabricTasks, FileVersion, List, ListedTasks, Subject, sha256_hex};
@@ -104,12 +103,7 @@ async fn put(mut request: Request) -> Answer {
             state.object(Kind::File, &name).filter(|file| file.meta.version >= version).map(drop)
         })
         .await;
-    let warning = if effect == Effect::Updated {
-        request.ctx.handle().read(|state| consequences::unreleased(state, Kind::File, &name))
-    } else {
-        None
-    };
-    let mut response = reply::warning(reply::tagged(reply::no_content()?, version), warning.as_slice());
+    let mut response = reply::tagged(reply::no_content()?, version);
     if effect == Effect::Created {
         *response.status_mut() = StatusCode::CREATED;
         response = reply::located(response, &format!("/api/v1/files/{name}"));

@@ -19,7 +19,6 @@ use super::project_scripts;
 use crate::blocking;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
-use crate::routes::resources::consequences;
 use crate::routes::runs::act;
 use crate::routes::{ask, reply};
 use rscaler_access::{Access, On};
@@ -298,13 +297,8 @@ async fn push(mut request: Request) -> Answer {
         })
         .await;
     let changed = stored.effect != Effect::Unchanged;
-    let warning = if changed {
-        request.ctx.handle().read(|state| consequences::unreleased(state, Kind::Project, &project))
-    } else {
-        None
-    };
     let pushed = ProjectPushed { missing: Vec::new(), version: Some(stored.version), changed };
-    Ok(reply::warning(reply::ok(&pushed)?, warning.as_slice()))
+    reply::ok(&pushed)
 }
 
 async fn sync(request: Request) -> Answer {

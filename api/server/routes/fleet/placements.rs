@@ -19,10 +19,10 @@ pub(super) fn of_cluster(state: &State, cluster: &Name) -> Vec<HostPlacement> {
     }
     let mut all = placement::of_hosts(&clusters::observe(state, cluster));
     all.sort_by_key(|placed| placed.rule == Rule::InService && placed.condition == Condition::Healthy);
-    all.into_iter().take(SHOWN_MAX).map(|placed| show(state, placed)).collect()
+    all.into_iter().take(SHOWN_MAX).map(|placed| show(state, placed, service.unhealthy.is_some())).collect()
 }
 
-fn show(state: &State, placed: Placement) -> HostPlacement {
+fn show(state: &State, placed: Placement, is_checked: bool) -> HostPlacement {
     let in_balancer =
         placed.is_in_balancer || !placed.rule.is_listed() && target_groups::is_draining(state, &placed.host);
     let (rule, why) = describe(placed.rule, placed.condition);
@@ -32,7 +32,8 @@ fn show(state: &State, placed: Placement) -> HostPlacement {
         format!("{why}; the balancers have not followed yet")
     };
     let health = match placed.condition {
-        Condition::Healthy => "healthy",
+        Condition::Healthy if is_checked => "healthy",
+        Condition::Healthy => "not checked",
         Condition::Failing => "failing",
         Condition::Unknown => "unknown",
     };

@@ -15,7 +15,7 @@ use super::removed_hosts::RemovedHosts;
 use super::reply;
 use super::ssh_keys;
 use super::write::{at_document, present};
-use super::{consequences, convert, followed_hosts, scripts};
+use super::{consequences, convert, followed_hosts, health_probes, job_review, scripts};
 use crate::blocking;
 use crate::request::{Request, labels, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
@@ -188,6 +188,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
     for (position, document) in wanted.iter().enumerate() {
         let Wanted { kind, name, body } = document;
         let existing = present(request, *kind, name)?;
+        errors.extend(at_document(position, Vec::from_iter(health_probes::check_name(*kind, name).err())));
         let draft =
             match convert::read_over(*kind, body.clone(), existing.as_deref().map(|object| (name, object))) {
                 Ok(draft) => draft,
@@ -252,7 +253,8 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
         plan.changes.extend(deletions(request, wanted, &selector));
         request.ctx.handle().read(|state| followed_hosts::skip_needless_deletions(state, &mut plan.changes));
     }
-    for (position, error) in ssh_keys::errors(&request.ctx, &plan.changes) {
+    let ambiguous = request.ctx.handle().read(|state| job_review::refusals::of_changes(state, &plan.changes));
+    for (position, error) in ssh_keys::errors(&request.ctx, &plan.changes).into_iter().chain(ambiguous) {
         errors.extend(at_document(position, vec![error]));
     }
     plan.check_scripts(request).await?;
@@ -280,7 +282,9 @@ fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> 
             .flat_map(|kind| state.objects_of(kind).map(move |(name, object)| (kind, name, object)))
             .filter(|(kind, name, _)| !named.contains(&(*kind, *name)))
             .filter(|(_, _, object)| selector.matches(&object.meta.labels) && !caller::is_login(object))
-            .filter(|(_, name, object)| !is_mute_in_effect(state, name, object))
+            .filter(|(_, name, object)| {
+                !is_mute_in_effect(state, name, object) && !health_probes::is_derived(&object.spec)
+            })
             .filter(|(kind, name, _)| {
                 *kind != Kind::Node || state.machine(name).or(state.disowned_machine(name)).is_none()
             })

@@ -35,14 +35,9 @@ fn warnings_of_change<'a>(future: &Future<'a>, metrics: &MetricCheck<'a>, change
     let ((kind, name), after) = parts(change);
     let before = state.spec(kind, name);
     if before == after {
-        let warnings = match after {
-            Some(Spec::Job(job)) => super::job_warnings::of_unchanged(future, job),
-            Some(other) => super::job_warnings::of_schedule_or_trigger(future, other),
-            None => Vec::new(),
-        };
-        return Vec::from_iter(warnings.iter().map(|warning| format!("{} `{name}`: {warning}", kind.noun())));
+        return Vec::new();
     }
-    let of_edit = before.and_then(|before| warning_of_edit(future, kind, name, before, after));
+    let of_edit = before.and_then(|before| warning_of_edit(future, name, before, after));
     let guess = after.and_then(Spec::get).and_then(|policy| future.guess(policy));
     let of_deleted_job = match (before, after) {
         (None, Some(spec)) => release_of_deleted_job(state, name, spec),
@@ -66,8 +61,8 @@ fn warnings_of_change<'a>(future: &Future<'a>, metrics: &MetricCheck<'a>, change
     let of_steps = match after {
         Some(Spec::Job(job)) => future.of_job(job, before.and_then(Spec::get)),
         Some(Spec::Action(action)) => future.of_action(name, action),
-        Some(other) => super::job_warnings::of_schedule_or_trigger(future, other),
-        None => Vec::new(),
+        Some(spec @ (Spec::Schedule(_) | Spec::Trigger(_))) => future.of_own_steps(spec.steps().0),
+        _ => Vec::new(),
     };
     all.into_iter()
         .flatten()
@@ -81,7 +76,6 @@ fn warnings_of_change<'a>(future: &Future<'a>, metrics: &MetricCheck<'a>, change
 /// The warning for editing or deleting an object that exists.
 fn warning_of_edit<'a>(
     future: &Future<'a>,
-    kind: Kind,
     name: &'a Name,
     before: &'a Spec,
     after: Option<&'a Spec>,
@@ -98,24 +92,10 @@ fn warning_of_edit<'a>(
         }
         (Spec::Node(node), Some(Spec::Node(after))) => future.unmonitored_host(node, after),
         (Spec::Job(job), _) if job.is_release => future.forgotten_release(name),
-        (Spec::File(_), Some(_)) => unreleased(state, kind, name),
         (Spec::ScalingPolicy(policy), Some(Spec::ScalingPolicy(after))) => overridden(state, policy, after)
             .or_else(|| future.dropped_service_fields(&policy.cluster, policy.service(), after.service())),
         _ => None,
     }
-}
-
-/// The warning for a new content of a file or a project that a release uses.
-pub(crate) fn unreleased(state: &State, kind: Kind, name: &Name) -> Option<String> {
-    let (cluster, job) = state.unpinned_user(kind, name)?;
-    let advice = if state.job(job).is_some_and(|job| job.pins_files) {
-        "Its `pin_files` holds from its next run on"
-    } else {
-        "With `pin_files: true` in the job, they get the version of its last run"
-    };
-    Some(format!(
-        "only new hosts of cluster `{cluster}` get this version, until you run job `{job}` again. {advice}"
-    ))
 }
 
 /// Warns if the new version of a cluster drops named servers. A document without the field `services` drops those that `rscaler services`
@@ -278,7 +258,7 @@ impl<'a> Future<'a> {
             is_lost(|service| !service.balancers.is_empty())
                 .then_some("without `balancers`, the load balancers keep their last list permanently"),
             is_lost(|service| service.unhealthy.is_some())
-                .then_some("without `unhealthy`, hosts that don't work count as in service"),
+                .then_some("without `health` or `unhealthy`, hosts that don't work count as in service"),
         ];
         let lost: Vec<&str> = lost.into_iter().flatten().collect();
         (!lost.is_empty()).then(|| lost.join("; "))

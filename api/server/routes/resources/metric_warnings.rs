@@ -250,9 +250,10 @@ impl<'a> Reader<'a> {
                 expressions: vec![trigger.expression()?.rule.expr.as_str()],
                 clusters: trigger.clusters().collect(),
             }),
-            Spec::Cluster(cluster) => {
-                Some(Reader { expressions: vec![cluster.unhealthy.as_deref()?], clusters: vec![Some(name)] })
-            }
+            Spec::Cluster(cluster) => Some(Reader {
+                expressions: vec![rscaler_types::own_unhealthy(cluster)?],
+                clusters: vec![Some(name)],
+            }),
             Spec::ScalingPolicy(policy) => {
                 let of_rules = policy.rules.iter().filter_map(|rule| rule.measure()?.source.expression());
                 let expressions = of_rules.chain(policy.service().unhealthy).collect();

@@ -1,7 +1,7 @@
 //! Configuration objects. All kinds have the same routes.
 
 mod apply;
-pub(crate) mod consequences;
+mod consequences;
 mod convert;
 mod credentials;
 mod difference;
@@ -10,8 +10,9 @@ mod followed_hosts;
 #[cfg(any(test, feature = "fuzz"))]
 mod fuzz;
 mod grafana;
+pub(crate) mod health_probes;
 pub(super) mod history;
-pub(crate) mod job_warnings;
+pub(crate) mod job_review;
 mod kinds;
 mod mbean_names;
 mod metric_warnings;

@@ -22,6 +22,8 @@ use super::token::creator_behind;
 use crate::context::Context;
 
 const POLL: Duration = Duration::from_secs(1);
+const KINDS: [Kind; 7] =
+    [Kind::Cluster, Kind::Counter, Kind::Token, Kind::Action, Kind::Job, Kind::Schedule, Kind::Trigger];
 /// An inventory may list at most this many labels.
 const LABELS_MAX: usize = 64;
 /// The fields that hold selectors of labels.
@@ -81,9 +83,7 @@ fn updates(state: &State) -> Vec<(Name, Arc<Object>, Spec)> {
     let uses = std::cell::LazyCell::new(|| Uses::of(state));
     let creators = creators(state);
     let mut all = Vec::new();
-    for (name, object) in
-        [Kind::Cluster, Kind::Counter, Kind::Token].into_iter().flat_map(|kind| state.objects_of(kind))
-    {
+    for (name, object) in KINDS.into_iter().flat_map(|kind| state.objects_of(kind)) {
         let spec = match &object.spec {
             Spec::Cluster(cluster)
                 if cluster.inventory.as_ref().is_some_and(|inventory| inventory.keep_labels.is_empty()) =>
@@ -113,6 +113,7 @@ fn updates(state: &State) -> Vec<(Name, Arc<Object>, Spec)> {
             Spec::Token(token) if let (None, Some(creator)) = (&token.creator, creators.get(name)) => {
                 Spec::Token(Token { creator: Some(creator.clone()), ..Token::clone(token) }.into())
             }
+            spec if let Some(updated) = super::job_review::upgrade::updated(state, name, spec) => updated,
             _ => continue,
         };
         all.push((name.clone(), Arc::clone(object), spec));

@@ -9,7 +9,9 @@ use warp::http::StatusCode;
 use warp::reply::Response;
 
 use super::convert::{self, Prepared};
-use super::{Detail, consequences, followed_hosts, reply, scripts, ssh_keys, token};
+use super::{
+    Detail, consequences, followed_hosts, health_probes, job_review, reply, scripts, ssh_keys, token,
+};
 use crate::request::{Guard, Request, labels, missing};
 use crate::routes::endpoint::Answer;
 use crate::routes::packs::admission;
@@ -118,6 +120,7 @@ pub(super) async fn delete(kind: Kind, request: Request) -> Answer {
             ));
         }
     };
+    health_probes::check_name(kind, &name).map_err(|error| Problem::conflict(error.detail))?;
     let change = Change::Delete { kind, name: name.clone(), expect };
     let mut changes = vec![change];
     let followed = request.ctx.handle().read(|state| followed_hosts::dependent_deletions(state, &changes));
@@ -222,6 +225,8 @@ async fn propose(
     prepared.warnings.extend(report.warnings.into_iter().map(|(_, warning)| warning));
     let mut errors = ssh_keys::errors(&request.ctx, &changes);
     errors.extend(report.errors);
+    errors.extend(request.ctx.handle().read(|state| job_review::refusals::of_changes(state, &changes)));
+    errors.extend(health_probes::check_name(prepared.spec.kind(), name).err().map(|error| (0, error)));
     if !errors.is_empty() {
         return Err(Problem::invalid(errors.into_iter().map(|(_, error)| error).collect()));
     }

@@ -15,6 +15,7 @@ use super::{arguments, sent_script};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
+use crate::routes::resources::job_review::refusals::rolling_reboot;
 use crate::routes::resources::refuse_masked;
 use rscaler_access::Access;
 use rscaler_access::caller::Caller;
@@ -258,6 +259,11 @@ async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Ta
         },
         None => what(request, body)?,
     };
+    if let What::Inline(action) = &what
+        && let Some(why) = rolling_reboot(action)
+    {
+        return Err(Problem::field("/command", why));
+    }
     let with = match &what {
         _ if given.is_empty() => rscaler_model::Arguments::new(),
         What::Inline(_) => {

@@ -16,7 +16,7 @@ use super::{act, arguments, rollout_warnings};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply::{self, and_more};
-use crate::routes::resources::{cursor, job_warnings, scripts};
+use crate::routes::resources::{cursor, job_review, scripts};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -59,14 +59,22 @@ async fn run(mut request: Request) -> Answer {
     Ok(reply::warning(act::started(&request, &reply).await?, &warnings))
 }
 
-/// Returns the warnings for a start, or refuses it because a script lacks a value.
+/// Returns the warnings for a start, or refuses it.
 pub(super) async fn check_start(request: &Request, start: &StartJob) -> Result<Vec<String>, Problem> {
     let mut warnings = scripts::check_start(request.ctx.handle(), start).await?;
-    request.ctx.handle().read(|state| {
-        warnings.extend(job_warnings::of_start(state, start, &state.preview_job(start).unwrap_or_default()));
-    });
+    warnings.extend(
+        request
+            .ctx
+            .handle()
+            .read(|state| review(state, start, &state.preview_job(start).unwrap_or_default()))?,
+    );
     super::secrecy::hide_other_jobs(request, &mut warnings);
     Ok(warnings)
+}
+
+fn review(state: &State, start: &StartJob, steps: &[StepPreview]) -> Result<Vec<String>, Problem> {
+    job_review::refusals::check_start(state, start, steps)?;
+    Ok(job_review::of_start(state, start, steps))
 }
 
 async fn plan(mut request: Request) -> Answer {
@@ -97,7 +105,7 @@ pub(super) async fn plan_of(request: &Request, start: &StartJob) -> Result<JobPl
         if drains { rollout_warnings::last_server(state, &plan.batches) } else { None }
     }));
     plan.warnings.extend(scripts::check_start(request.ctx.handle(), start).await?);
-    plan.warnings.extend(request.ctx.handle().read(|state| job_warnings::of_start(state, start, &steps)));
+    plan.warnings.extend(request.ctx.handle().read(|state| review(state, start, &steps))?);
     plan.batch_steps = (0..)
         .zip(&steps)
         .filter(|(_, planned)| planned.step.part != StepPart::Once)

@@ -32,7 +32,7 @@ use utoipa::openapi::Required;
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::cursor;
-use super::resources::job_warnings;
+use super::resources::job_review;
 use crate::request::{Query, Request};
 use rscaler_access::{Access, On};
 use rscaler_types::Problem;
@@ -236,7 +236,9 @@ impl RunRows {
             actions,
             projects: projects.collect(),
             alert,
-            why_held: state.why_held(run.id).as_deref().map(old_wording::reason),
+            why_held: state.why_held(run.id).map(|why| {
+                old_wording::reason(&why) + &rollout_warnings::awaited_reading(state, run).unwrap_or_default()
+            }),
             wait: rscaler_state::holds::of_run(state, run.id).map(Wait::from),
             for_new_machines: super::fleet::scaling_notes::for_new_machines(state, run),
             outcome: outcomes::of(state, run),
@@ -273,11 +275,19 @@ fn find_run(request: &Request, id: RunId) -> Result<Run, Problem> {
         let refusals = [false, true].map(|failed_only| {
             has_ended.then(|| rscaler_state::retry_refusal(state, id, failed_only)).flatten()
         });
-        Some((RunRows::new(state, run), to_come, job_warnings::of_run(state, run), refusals))
+        Some((
+            RunRows::new(state, run),
+            to_come,
+            job_review::of_run(state, run),
+            refusals,
+            last_retry(state, id),
+        ))
     });
-    let (found, to_come, warnings, refusals) = found.ok_or_else(|| Problem::not_found("run", id))?;
+    let (found, to_come, warnings, refusals, last_retry) =
+        found.ok_or_else(|| Problem::not_found("run", id))?;
     let mut run = found.show(request, Run::in_full)?;
     run.warnings = warnings;
+    run.last_retry = last_retry;
     [run.retry_refusal, run.retry_failed_refusal] = refusals;
     secrecy::hide_other_jobs(
         request,
@@ -287,6 +297,16 @@ fn find_run(request: &Request, id: RunId) -> Result<Run, Problem> {
         rollout.to_come = to_come;
     }
     Ok(run)
+}
+
+/// The newest run that has repeated this one, or a retry of it.
+fn last_retry(state: &rscaler_state::State, id: RunId) -> Option<rscaler_types::LastRun> {
+    let mut later = state.runs_before(None).take_while(|run| run.id > id);
+    let retry = later.find(|run| {
+        std::iter::successors(run.retry_of, |earlier| state.run(*earlier)?.retry_of)
+            .any(|earlier| earlier == id)
+    })?;
+    Some(rscaler_types::LastRun { id: retry.id.0, state: retry.state.into(), created: retry.created.into() })
 }
 
 async fn cancel_run(mut request: Request) -> Answer {
@@ -311,7 +331,7 @@ async fn retry_run(mut request: Request) -> Answer {
     let caller = request.caller()?;
     request.ctx.handle().read(|state| state.run(id).map_or(Ok(()), |run| caller.may_repeat(state, run)))?;
     let with = arguments::prepare(&request, &parameters, with)?;
-    let conflicts = request.ctx.handle().read(|state| job_warnings::of_retry(state, id));
+    let conflicts = request.ctx.handle().read(|state| job_review::of_retry(state, id));
     let reply = request.submit(0, Command::RetryRun(RetryRun { run: id, failed_only, with })).await?;
     let risk = request.ctx.handle().read(|state| state.risk_of_mixed_results(state.run(id)?));
     let warning = match risk {

@@ -1,12 +1,14 @@
-//! Builds the warnings that a person should see before a job changes its first host.
+//! Builds the warnings that a person should see before a job changes its first host, and while it waits for one.
 
 use std::collections::BTreeSet;
 
 use rscaler_handle::Handle;
-use rscaler_model::{ActionKind, Name, VerifyAction, measures};
+use rscaler_model::holds::{NotBack, StepWait};
+use rscaler_model::{ActionKind, CounterSource, Name, Run, VerifyAction, measures};
 use rscaler_querier::condition::missing_metric;
+use rscaler_querier::host_checks;
 use rscaler_state::clusters::is_serving;
-use rscaler_state::{State, StepPreview};
+use rscaler_state::{RETURN_WAIT_MAX, State, StepPreview, holds};
 use rscaler_types::PlannedStep;
 
 use crate::routes::fleet::node_states::host_status;
@@ -51,6 +53,25 @@ pub(super) fn last_server(state: &State, batches: &[Vec<Name>]) -> Option<String
              `{node}`; to drain it anyway, cordon the others"
         )
     })
+}
+
+/// If a run waits for a host to pass the health check, returns the error of its failing probe and the time left, to follow the reason.
+pub(super) fn awaited_reading(state: &State, run: &Run) -> Option<String> {
+    let StepWait::HostNotBack(host, NotBack::NoHealthyReading) = holds::of_run(state, run.id)?.wait else {
+        return None;
+    };
+    let waited = state.clock().elapsed.since(run.rollout.as_ref()?.waits_since?);
+    let minutes = RETURN_WAIT_MAX.saturating_sub(waited).as_secs().div_ceil(60);
+    let mut probes = Vec::from_iter(
+        state
+            .counters_of(&state.node(&host)?.cluster)
+            .filter(|(_, counter)| matches!(&counter.source, CounterSource::Scrape(scrape) if scrape.probe)),
+    );
+    probes.sort_by_key(|(_, counter)| !counter.is_derived());
+    let error = probes
+        .iter()
+        .find_map(|(name, _)| Some(format!("; `{name}`: {}", host_checks::failure(state, &host, name)?)));
+    Some(format!(", with {minutes} min left{}", error.unwrap_or_default()))
 }
 
 /// A condition as plain PromQL, for checks that don't depend on the numbers in it.

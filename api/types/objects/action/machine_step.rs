@@ -23,9 +23,12 @@ pub struct MachineStep {
 
 impl From<MachineStep> for rscaler_model::MachineStep {
     fn from(MachineStep { action, target, with }: MachineStep) -> Self {
+        let target: Option<rscaler_model::Target> =
+            target.filter(|target| *target != Target::Node).map(Into::into);
         rscaler_model::MachineStep {
             action,
-            target: target.filter(|target| *target != Target::Node).map(Into::into),
+            is_confined: target.as_ref().is_some_and(rscaler_model::Target::is_confined),
+            target,
             with: with.into_iter().map(|(name, argument)| (name, argument.into())).collect(),
         }
     }

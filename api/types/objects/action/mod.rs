@@ -195,10 +195,13 @@ impl From<&rscaler_model::ActionKind> for ActionKind {
             rscaler_model::ActionKind::Email(action) => ActionKind::Email(action.into()),
             rscaler_model::ActionKind::InProject(action) => (&**action).into(),
             rscaler_model::ActionKind::SyncProject(action) => ActionKind::SyncProject(action.into()),
-            // These two kinds occur only inside steps, whose documents have other fields for them. This
+            // These three kinds occur only inside steps, whose documents have other fields for them. This
             // conversion can't fail, so it returns the most similar kind.
             rscaler_model::ActionKind::Verify(verify) => {
                 ActionKind::Pause(PauseAction { time: verify.hold.into() })
+            }
+            rscaler_model::ActionKind::Check(check) => {
+                ActionKind::Pause(PauseAction { time: check.timeout.into() })
             }
             rscaler_model::ActionKind::Reboot(_) => ActionKind::Command(
                 (&rscaler_model::CommandAction::of(rscaler_model::Value::Inline("reboot".to_string())))

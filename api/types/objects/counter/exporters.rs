@@ -272,6 +272,7 @@ impl From<ScrapeCounter> for rscaler_model::ScrapeCounter {
     fn from(counter: ScrapeCounter) -> Self {
         let usual = rscaler_model::ScrapeCounter::instance_without_query(&counter.url, counter.probe);
         let options = ScrapeOptions {
+            is_derived: false,
             honor_labels: counter.honor_labels,
             headers: counter.headers.into_iter().map(|(name, text)| (name, text.into())).collect(),
             instance: counter.instance.or(usual.map(str::to_string)),

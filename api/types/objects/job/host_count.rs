@@ -30,3 +30,21 @@ impl From<rscaler_model::HostCount> for HostCount {
         }
     }
 }
+
+/// The size of a job's batches, or `none` for all hosts at once.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(untagged, expecting = "write a number of hosts, a share from `0%` to `100%`, or `none`")]
+pub enum BatchSize {
+    /// So many hosts.
+    Count(HostCount),
+    /// The job has no batches.
+    None(NoBatches),
+}
+
+/// The word `none`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum NoBatches {
+    /// Each step runs on all hosts at once.
+    None,
+}

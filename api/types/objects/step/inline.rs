@@ -90,7 +90,7 @@ impl Step {
                 takes_numbers: conditions.clone().any(|condition| takes_numbers(condition, parameters)),
                 names_measures: conditions.any(|condition| measures::in_condition(condition) != *condition),
                 hold: self.hold.map_or(Duration::ZERO, Into::into),
-                is_strict: self.strict,
+                is_strict: self.strict.unwrap_or(self.requests.is_some()),
                 requests: self.requests.clone(),
             })
         } else if let Some(reboot) = self.reboot {
@@ -124,10 +124,10 @@ impl Step {
             ("sudo", "this is for a step with `script`; a reboot uses sudo by itself".to_string())
         } else if self.hold.is_some() && kind != "verify" {
             ("for", "this is for a step with `verify`; `timeout` limits how long a step may take".to_string())
-        } else if self.strict && kind != "verify" {
+        } else if self.strict == Some(true) && kind != "verify" {
             ("strict", "this is for a step with `verify`".to_string())
-        } else if self.requests.is_some() && !self.strict {
-            ("requests", "this is for a step with `verify` and `strict: true`".to_string())
+        } else if self.requests.is_some() && (kind != "verify" || self.strict == Some(false)) {
+            ("requests", "this is for a strict `verify`".to_string())
         } else if self.hold.zip(self.timeout).is_some_and(|(hold, timeout)| timeout.0 <= hold.0) {
             (
                 "timeout",
@@ -165,7 +165,7 @@ impl Step {
             ActionKind::Verify(VerifyAction { expression, hold, is_strict, requests, .. }) => Step {
                 verify: Some(expression.clone()),
                 hold: (!hold.is_zero()).then(|| (*hold).into()),
-                strict: *is_strict,
+                strict: is_strict.then_some(true),
                 requests: requests.clone(),
                 ..Step::default()
             },

@@ -33,10 +33,9 @@ pub struct Step {
     #[serde(rename = "for")]
     pub hold: Option<Span>,
     /// With `verify`: ranges begin with the step, and the first failing reading fails it. With `drain`, a changed host that has
-    /// not passed stays out of service, also after a cancel.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub strict: bool,
-    /// With `strict`: a condition in PromQL that shows enough requests. The step passes only once this holds, too.
+    /// not passed stays out of service, also after a cancel. Default: `true` in a release, or with `requests`.
+    pub strict: Option<bool>,
+    /// With `verify`: a condition in PromQL that shows enough requests. The step passes only once this holds, too.
     #[schema(example = "sum(increase(http_requests_total[5m])) >= 20")]
     pub requests: Option<String>,
     /// Reboots each host, and waits for a new boot id and a login. `if-required` skips hosts that need no reboot.
@@ -63,10 +62,13 @@ pub struct Step {
     /// its first lines. Such steps come first, take at most 20s by default, and never fail the run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub evidence: bool,
-    /// With `when: failed` in a job with `batch`: the hosts of the failed `batch` (default), or all that the run has `changed`.
+    /// With `when: failed` or `when: cancelled` in a job with `batch`: the step undoes the change, so that its host may serve again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub repairs: bool,
+    /// With `when: failed` in a job with `batch`: the step repairs the hosts of the failed `batch`, or all that the run has `changed`.
     pub hosts: Option<RollbackHosts>,
     /// In a job with `release`: whether a rollback runs the step (`repeat`) or not (`skip`). Default: it runs the steps in the
-    /// batches, and those on several hosts of the cluster.
+    /// batches, and those on the whole cluster. A step that runs once on some of the cluster's hosts needs this field.
     pub on_rollback: Option<OnRollback>,
     /// Whether the steps after it still run if it fails.
     #[serde(default)]
@@ -175,6 +177,12 @@ impl Step {
                     "this is for a job with `batch`",
                 )]);
             }
+            if step.repairs {
+                return Err(vec![FieldError::new(
+                    format!("/steps/{position}/repairs"),
+                    "this is for a job with `batch`",
+                )]);
+            }
             if step.on_rollback.is_some() {
                 let pointer = format!("/steps/{position}/on_rollback");
                 return Err(vec![FieldError::new(pointer, "this is for a job with `release: true`")]);
@@ -193,9 +201,10 @@ impl Step {
     ) -> Result<Vec<rscaler_model::Step>, Vec<FieldError>> {
         let mut converted = Vec::new();
         for (position, step) in steps.into_iter().enumerate() {
-            let step = step.convert(parameters).map_err(|error| {
+            let mut step = step.convert(parameters).map_err(|error| {
                 vec![FieldError::new(format!("/steps/{position}{}", error.pointer), error.detail)]
             })?;
+            step.options.is_confined = step.has_confined_selector();
             converted.push(step);
         }
         Ok(converted)
@@ -244,6 +253,11 @@ impl Step {
                 runs: self.runs.map(Into::into),
                 target_template,
                 on_rollback: self.on_rollback.map(Into::into),
+                repairs: match self.hosts {
+                    Some(hosts) => hosts == RollbackHosts::Batch,
+                    None => self.repairs,
+                },
+                is_confined: false,
             },
             inline: inline.map(std::sync::Arc::new),
         })
@@ -265,6 +279,7 @@ impl From<&rscaler_model::Step> for Step {
             with: show_arguments(&options.with),
             result: options.result.clone(),
             secret: options.has_secret_result,
+            repairs: options.repairs,
             hosts: options.is_full_rollback.then_some(RollbackHosts::Changed),
             evidence: options.is_evidence,
             on_failure: (*on_failure).into(),

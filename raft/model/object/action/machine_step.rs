@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::level::SCALING;
+use crate::level::{CONFINED_SELECTORS, SCALING};
 use crate::{Arguments, Kind, Name, References, Step, Target, ValidationErrors, stored};
 
 const STEPS_MAX: usize = 16;
@@ -19,12 +19,15 @@ pub struct MachineStep {
     /// Values for the action's parameters. They override the values of the outer step.
     #[since(SCALING, old_form)]
     pub with: Arguments,
+    /// See [`crate::StepOptions::is_confined`].
+    #[since(CONFINED_SELECTORS)]
+    pub is_confined: bool,
 }
 
 impl From<Name> for MachineStep {
     /// Creates a step that runs the action on the node that is being deployed or removed.
     fn from(action: Name) -> MachineStep {
-        MachineStep { action, target: None, with: Arguments::new() }
+        MachineStep { action, target: None, with: Arguments::new(), is_confined: false }
     }
 }
 

@@ -5,6 +5,7 @@
 
 mod add_node;
 mod ansible;
+mod check;
 mod command;
 mod copy;
 mod deploy_node;
@@ -32,6 +33,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::add_node::AddNodeAction;
 pub use self::ansible::AnsibleAction;
+pub use self::check::{CheckAction, JobChecks};
 pub use self::command::{CommandAction, ScriptOptions};
 pub use self::copy::CopyAction;
 pub use self::deploy_node::{DeployNodeAction, DeployPart};
@@ -227,6 +229,9 @@ pub enum ActionKind {
     /// Reboots a node, and waits until it is back.
     #[since(level::ROLLOUTS)]
     Reboot(RebootAction),
+    /// Waits until a changed node works as well as before.
+    #[since(level::SAFE_RELEASES)]
+    Check(CheckAction),
 }
 
 /// The behavior that each kind of action must define. Other code uses this trait, so that it does not depend on the individual kinds.
@@ -310,7 +315,21 @@ impl ActionKind {
 
     /// Whether it may change the nodes on which it runs.
     pub fn works_on_nodes(&self) -> bool {
-        self.content().needs_node() && !matches!(self, ActionKind::Verify(_))
+        self.content().needs_node() && !matches!(self, ActionKind::Verify(_) | ActionKind::Check(_))
+    }
+
+    /// The steps with which it sets up or removes a machine.
+    pub fn machine_steps(&self) -> &[MachineStep] {
+        match self {
+            ActionKind::DeployNode(deploy) => &deploy.steps,
+            ActionKind::RemoveNode(remove) => &remove.steps,
+            _ => &[],
+        }
+    }
+
+    /// Whether a changed node stays out of service until it has passed this action.
+    pub fn must_be_passed(&self) -> bool {
+        matches!(self, ActionKind::Verify(VerifyAction { is_strict: true, .. }) | ActionKind::Check(_))
     }
 
     /// Whether it runs a user's script, playbook or manifest on nodes.
@@ -417,6 +436,7 @@ impl ActionKind {
             ActionKind::SyncProject(sync) => sync,
             ActionKind::Verify(verify) => verify,
             ActionKind::Reboot(reboot) => reboot,
+            ActionKind::Check(check) => check,
         }
     }
 }

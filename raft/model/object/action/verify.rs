@@ -68,7 +68,7 @@ impl ActionContent for VerifyAction {
         errors.require((1..=8 * KIB).contains(&self.expression.len()), "/verify", "1 byte to 8 KiB");
         if let Some(requests) = &self.requests {
             errors.require((1..=8 * KIB).contains(&requests.len()), "/requests", "1 byte to 8 KiB");
-            errors.require(self.is_strict, "/requests", "this needs `strict: true`");
+            errors.require(self.is_strict, "/requests", "this does not go with `strict: false`");
         }
         errors.duration("/for", self.hold, Duration::ZERO, HOLD_MAX);
     }

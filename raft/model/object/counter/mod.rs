@@ -86,6 +86,11 @@ impl Counter {
             }
     }
 
+    /// Whether rscaler has derived it from the field `health` of a cluster.
+    pub fn is_derived(&self) -> bool {
+        matches!(&self.source, CounterSource::Scrape(scrape) if scrape.options().is_derived)
+    }
+
     /// Whether one of its selectors covers a cluster.
     pub fn covers(&self, cluster: &Name) -> bool {
         self.clusters.iter().any(|selector| selector.covers(cluster))
@@ -159,7 +164,8 @@ impl ObjectContent for Counter {
     }
 
     fn refer(&self, references: &mut References) {
-        for (position, selector) in self.clusters.iter().enumerate() {
+        // A derived counter must not keep its cluster from being deleted.
+        for (position, selector) in self.clusters.iter().enumerate().filter(|_| !self.is_derived()) {
             if let ClusterSelector::Named(cluster) = selector {
                 references.add(format!("/clusters/{position}"), Kind::Cluster, cluster);
             }

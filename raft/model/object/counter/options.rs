@@ -112,6 +112,9 @@ pub struct ScrapeOptions {
     pub expect_text: Option<String>,
     /// Whether the URL is one of `tcp://`, which older peers refuse.
     pub is_tcp: bool,
+    /// Whether rscaler has derived the counter from the field `health` of a cluster.
+    #[since(crate::level::SAFE_RELEASES)]
+    pub is_derived: bool,
 }
 
 impl ScrapeOptions {

@@ -222,6 +222,7 @@ fn run_step(step: old::RunStep, plans: &mut BTreeMap<PlanId, Action>) -> RunStep
         target_template: None,
         on_rollback: None,
         has_recorded_result: false,
+        repairs: false,
     }
 }
 

@@ -229,6 +229,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
             Spec::Job(Box::new(Job {
                 is_release: false,
                 pins_files: false,
+                checks: Default::default(),
                 queues_by_cluster: false,
                 rolls_back: false,
                 per_cluster: Vec::new(),

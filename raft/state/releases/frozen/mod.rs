@@ -3,9 +3,10 @@
 mod backlogs;
 mod candidates;
 
-use rscaler_model::{Kind, Name, Run, RunState, StepState, level};
+use rscaler_model::{Kind, Name, Overlap, ReleaseConflict, Run, RunId, RunState, StepState, level};
 
 pub(crate) use self::candidates::Candidate;
+use super::queue::{Queued, competitors};
 use super::reuse::automatic;
 use super::tolerance::{self, WITNESSES_MAX};
 use super::versioned::{Rules, TODAY};
@@ -16,8 +17,30 @@ pub(super) fn rules(level: u16) -> &'static Rules {
     match level {
         ..level::PLANS => &BEFORE_PLANS,
         level::PLANS..level::RECORDS => &BEFORE_RECORDS,
+        level::RECORDS..level::SAFE_RELEASES => &BEFORE_SAFE_RELEASES,
         _ => &TODAY,
     }
+}
+
+/// The releases of two jobs may overlap. Only a rollback uses the recorded inputs, and it cancels only the releases of its own job.
+const BEFORE_SAFE_RELEASES: Rules = Rules {
+    shares_queue: |_, job| job.queues_by_cluster,
+    overlapping_run,
+    keeps_inputs: |_, release| release.is_restored,
+    is_project_recorded: |_, version, commits| version.commit.is_none() || commits > 1,
+    is_undone_too: |_, _, _| false,
+    is_failure_tolerated: |_, _, _| false,
+    widen_as_job: |_, _, _| (),
+    ..TODAY
+};
+
+fn overlapping_run(state: &State, own: &Queued<'_>, ignored: &[RunId]) -> Option<ReleaseConflict> {
+    let overlapping = competitors(state, own).filter(|(run, other)| {
+        let is_refused = own.job.name == other.job.name && own.job.overlap == Overlap::Skip;
+        !ignored.contains(&run.id) && own.releases_beside(other) && !own.waits_for(other) && !is_refused
+    });
+    let (run, other) = overlapping.min_by_key(|(run, _)| run.id)?;
+    Some(ReleaseConflict::Overlap(run.id, other.job.name.clone()))
 }
 
 /// A release records no files, a rollback counts when it ends, and no host catches up while a release is open.
@@ -47,7 +70,7 @@ const BEFORE_RECORDS: Rules = Rules {
     hosts_to_roll_back: |state, run, cluster, job| {
         automatic::changed_hosts(state, run, cluster, job, |other| other == run.id)
     },
-    ..TODAY
+    ..BEFORE_SAFE_RELEASES
 };
 
 /// A cluster remembers only the last release of each job, and `apply` decides who catches up.

@@ -11,9 +11,11 @@ mod steps;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use self::edits::{JobEdit, edit_of_actions, edit_since};
+pub use self::edits::{JobEdit, edit_since, values_of, work_of};
+pub(super) use self::previous::has_changed_hosts;
 pub use self::previous::{may_overwrite, previous_release};
 pub(crate) use self::steps::statement_of;
+pub(super) use self::steps::widen_as_job;
 use super::versioned;
 use crate::State;
 use crate::planned_step::Planned;
@@ -112,15 +114,19 @@ impl State {
         hosts
     }
 
-    /// Returns the open releases that a start request cancels, oldest first. A rollback cancels the releases of its job in its cluster.
+    /// Returns the open releases that a start request cancels, oldest first. A rollback cancels those of its job in its cluster,
+    /// and all others that have changed hosts there.
     pub(crate) fn undone_runs(&self, start: &StartJob) -> Vec<RunId> {
         let Some(source) = start.choices.source.as_ref().filter(|source| source.kind == SourceKind::Rollback)
         else {
             return Vec::new();
         };
-        let open = releases::open_runs(self, &source.cluster, &start.job);
+        let open = self.open_releases(&source.cluster).filter(|run| {
+            run.job.as_ref().map(|job| &job.name) == Some(&start.job)
+                || versioned::is_undone_too(self, &source.cluster, run)
+        });
         // Skip runs that are already being cancelled, because a second cancel would also end their cleanup steps.
-        open.filter(|run| !run.cancel_requested).map(|run| run.id).collect()
+        Vec::from_iter(BTreeSet::from_iter(open.filter(|run| !run.cancel_requested).map(|run| run.id)))
     }
 
     /// The scope and the steps of a start that names an earlier release.

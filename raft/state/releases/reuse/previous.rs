@@ -1,4 +1,4 @@
-//! Chooses the release that a rollback installs if it names none. Only the API calls this, so `apply` does not depend on it.
+//! Chooses the release that a rollback installs if it names none. Of this module, `apply` depends only on [`has_changed_hosts`].
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use rscaler_model::{Name, Run, RunId, RunState, SourceKind, Stop};
 
 use crate::balancing::host::Unconfirmed;
 use crate::release_source::is_rollback;
-use crate::releases::{self, HistoryEntry, ReleaseStatus, inputs, installed};
+use crate::releases::{self, HistoryEntry, ReleaseStatus, inputs, installed, waiting};
 use crate::runs::waiting::only_waits;
 use crate::{Release, State};
 
@@ -101,7 +101,13 @@ fn job_of(run: &Run) -> Option<&Name> {
 
 /// Returns whether an open release is running, or has changed a host before it began to wait.
 fn is_change(state: &State, cluster: &Name, run: &Run) -> bool {
-    !only_waits(state, run) || state.nodes_of(cluster).any(|host| run_has_changed(state, run, host))
+    !only_waits(state, run) || has_changed_hosts(state, cluster, run)
+}
+
+pub(in crate::releases) fn has_changed_hosts(state: &State, cluster: &Name, run: &Run) -> bool {
+    state
+        .nodes_of(cluster)
+        .any(|host| run_has_changed(state, run, host) || waiting::is_changing(state, run, host))
 }
 
 fn run_has_changed(state: &State, run: &Run, host: &Name) -> bool {
@@ -140,17 +146,12 @@ fn check_is_last_change(
     wanted: &Release,
     history: &[Arc<HistoryEntry>],
 ) -> Result<(), NoPrevious> {
-    let mut own = history.iter().filter(|entry| entry.release.job == wanted.job);
-    if let Some(newest) = own.next() {
-        // Refuse if the newest entry was not accepted, or is a rollback to the release that the cluster already wanted. In both cases
-        // the last change was a release that did not finish.
-        let target = rollback_target(newest);
-        let has_restored = target.is_some()
-            && own.find(|entry| entry.status == ReleaseStatus::Accepted).map(|entry| entry.release.number)
-                == target;
-        if newest.status != ReleaseStatus::Accepted || has_restored {
-            return Err(NoPrevious::AlreadyUndone);
-        }
+    // Two people may react to one outage, so a second rollback does not go further back by itself.
+    let newest = history.iter().find(|entry| entry.release.job == wanted.job);
+    if newest
+        .is_some_and(|newest| newest.status != ReleaseStatus::Accepted || rollback_target(newest).is_some())
+    {
+        return Err(NoPrevious::AlreadyUndone);
     }
     let mut later = state.runs_before(None).take_while(|run| run.id > wanted.run);
     let ended = later.find(|run| {
@@ -170,17 +171,11 @@ fn check_is_last_change(
     }
 }
 
-/// The last release before the wanted one that differs from it. A second rollback goes further back, and not to the release that
-/// the first one has undone.
+/// The last release before the wanted one that differs from it.
 fn before<'a>(state: &State, wanted: &Release, history: &'a [Arc<HistoryEntry>]) -> Option<&'a Release> {
-    let mut original = wanted.number;
-    for entry in history {
-        if entry.release.number == original {
-            original = rollback_target(entry).unwrap_or(original);
-        }
-    }
-    accepted(history)
-        .find(|other| other.job == wanted.job && other.number < original && !is_same(state, other, wanted))
+    accepted(history).find(|other| {
+        other.job == wanted.job && other.number < wanted.number && !is_same(state, other, wanted)
+    })
 }
 
 /// Whether two releases count as one change: they have the same values, steps and files, or the later one retries the unsuccessful

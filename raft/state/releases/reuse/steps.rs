@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use crate::State;
 use crate::planned_step::Planned;
-use crate::releases::HistoryEntry;
+use crate::releases::{HistoryEntry, versioned};
 use crate::runs::jobs::placement;
 use rscaler_model::{
-    Action, ActionKind, Approval, Arguments, Job, Name, OnFailure, OnRollback, Pace, SourceKind, Spread,
-    StepPart, Target, When, step_title,
+    Action, ActionKind, Approval, Arguments, Job, Name, OnFailure, OnRollback, Pace, RunStep, SourceKind,
+    Spread, StepPart, Target, When, step_title,
 };
 
 /// A step of an entry in the history.
@@ -64,7 +64,7 @@ pub(crate) fn statement_of(
 
 /// Returns all steps that a history entry of this cluster has stored, without their approvals.
 pub(super) fn of_entry(state: &State, cluster: &Name, entry: &HistoryEntry) -> Vec<EntryStep> {
-    let mut steps = plan_all(entry);
+    let mut steps = plan_all(state, entry);
     for planned in &mut steps {
         let title = step_title(planned.step.action.as_ref(), planned.action());
         planned.step.on_rollback =
@@ -180,7 +180,7 @@ pub(super) fn with_values(mut planned: Planned, old: &Arguments, new: &Arguments
     planned
 }
 
-pub(super) fn plan_all(entry: &HistoryEntry) -> Vec<Planned> {
+pub(super) fn plan_all(state: &State, entry: &HistoryEntry) -> Vec<Planned> {
     let for_new_hosts = &entry.release.steps;
     let mut steps = Vec::new();
     for (step, action) in &entry.steps {
@@ -189,6 +189,7 @@ pub(super) fn plan_all(entry: &HistoryEntry) -> Vec<Planned> {
             .iter()
             .find(|candidate| candidate.action.kind.is_playbook() && candidate.name == step.action);
         let mut planned = Planned::like(step, action);
+        versioned::widen_as_job(state, &entry.release.job, &mut planned);
         if let Some(whole) = whole {
             planned =
                 planned.changed(|action| Some(Action { kind: whole.action.kind.clone(), ..action.clone() }));
@@ -206,6 +207,16 @@ pub(super) fn plan_all(entry: &HistoryEntry) -> Vec<Planned> {
         }
     }
     steps
+}
+
+/// Opens a recorded selector to all clusters if the job has done that since, as the upgrade does with those that reach other clusters.
+pub(in crate::releases) fn widen_as_job(state: &State, job: &Name, planned: &mut Planned) {
+    let RunStep { target, target_template, .. } = &mut planned.step;
+    for present in state.job(job).into_iter().flat_map(|job| &job.steps) {
+        if present.is_widened_from(target, target_template.as_deref()) {
+            (*target, *target_template) = (present.target.clone(), present.options.target_template.clone());
+        }
+    }
 }
 
 /// Whether a rollback repeats this step. `main_target` is the target of the step that installs the release.

@@ -6,7 +6,7 @@ use super::versioned::{Rules, TODAY};
 use crate::State;
 use crate::balancing::balancers::has_failing_balancer;
 use crate::target_groups::{is_rejected, serves};
-use rscaler_model::{ActionKind, CommandAction, Name, RunStep, Value, level, misleads};
+use rscaler_model::{ActionKind, CommandAction, HostState, Name, RunStep, Value, level, misleads};
 
 pub(super) fn rules(level: u16) -> &'static Rules {
     match level {
@@ -20,8 +20,14 @@ pub(super) fn rules(level: u16) -> &'static Rules {
     }
 }
 
-/// A job fails at a playbook with `max_failures`.
+/// A job fails at a playbook with `max_failures`. A selector matches in all clusters, and a step may escape the batches.
+/// Each step that runs after a failure or a cancel repairs its host.
 const BEFORE_STRICT_ACTIONS: Rules = Rules {
+    stays_in_cluster: |_, _, _| false,
+    selects_within: super::jobs::narrowing::matches_within,
+    escaping_step: |_, _, _| None,
+    repairs: |_, step| step.when.is_after_trouble(),
+    unrepaired: |_| HostState::Unverified,
     refused_field: |state, action, run| {
         state.job_of(run.id).and_then(|_| action.idle_field_of_lenient_peers())
     },

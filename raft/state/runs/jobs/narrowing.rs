@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::State;
 use crate::runs::versioned;
 use rscaler_command::StartJob;
-use rscaler_model::{Action, Job, Name, NodeSelector, Run, Target, ValidationErrors};
+use rscaler_model::{Action, Cause, Job, Name, NodeSelector, Run, Step, Target, ValidationErrors};
 use rscaler_util::encodings::Missing;
 
 impl State {
@@ -40,9 +40,12 @@ impl State {
             && self.start_leaves_out_all(target, run)
     }
 
-    /// Returns the effective selector of a step. If the selector names no cluster, the start request chose one, and the selector
-    /// matches hosts there, it is restricted to that cluster.
+    /// Returns the effective selector of a step. One that is meant for all clusters is still restricted to the cluster that the start
+    /// request chose, if it matches hosts there.
     pub(in crate::runs) fn selector_in(&self, run: &Run, selector: &NodeSelector) -> NodeSelector {
+        if versioned::stays_in_cluster(self, run, selector) {
+            return NodeSelector { cluster: run.scope.cluster.clone(), ..selector.clone() };
+        }
         let there =
             NodeSelector { cluster: versioned::chosen_cluster(self, run).cloned(), ..selector.clone() };
         let stays = selector.cluster.is_none()
@@ -161,9 +164,21 @@ pub(in crate::runs) fn with_chosen_hosts(state: &State, job: &Job, start: &Start
     start
 }
 
-/// Whether the job has selectors without a cluster and each of them matches hosts in `cluster`, so that a start request can restrict
-/// them to it.
+/// Whether a selector stays in the cluster of its run. The runs that scaling starts without steps for a machine update load balancers,
+/// which are mostly in another cluster.
+pub(in crate::runs) fn stays_in_cluster(_: &State, run: &Run, selector: &NodeSelector) -> bool {
+    let is_for_balancers =
+        matches!(run.cause, Cause::Scaling { .. }) && run.steps.iter().all(|step| !step.is_inner);
+    selector.is_confined() && !is_for_balancers
+}
+
+/// Whether the cluster of a start request restricts the selectors of a job.
 pub(in crate::runs) fn selects_within(state: &State, job: &Job, cluster: Option<&Name>) -> bool {
+    job.steps.iter().any(Step::has_confined_selector) || matches_within(state, job, cluster)
+}
+
+/// Whether the job has selectors without a cluster and each of them matches hosts in `cluster`.
+pub(in crate::runs) fn matches_within(state: &State, job: &Job, cluster: Option<&Name>) -> bool {
     let mut selectors = job
         .steps
         .iter()

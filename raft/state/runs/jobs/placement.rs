@@ -7,6 +7,9 @@ use rscaler_model::target_template::{self, TargetTemplate, TargetValues};
 use rscaler_model::{JobRun, Kind, Name, Run, RunStep, Scope, StepPart, Target, When};
 use rscaler_util::encodings::Missing;
 
+/// Why a step with several hosts of the batches is refused.
+pub const ESCAPES_BATCHES: &str = "it has several hosts of the batches, and would change them all at once: add `runs: in-batches`, or `runs: once` to confirm it";
+
 /// Gives the steps of a new run their final targets. A later edit of the cluster's labels does not move them.
 pub(crate) fn resolve(state: &State, scope: &Scope, steps: &mut [Planned]) -> Result<(), Rejection> {
     let Some(job) = steps.first().and_then(Planned::job).cloned() else { return Ok(()) };
@@ -14,6 +17,9 @@ pub(crate) fn resolve(state: &State, scope: &Scope, steps: &mut [Planned]) -> Re
         if let Some(template) = &step.target_template {
             step.target = resolved(state, scope, &job, template).map_err(|why| refusal(&job, index, &why))?;
         }
+    }
+    if let Some(index) = crate::runs::versioned::escaping_step(state, scope, steps) {
+        return Err(refusal(&job, index, ESCAPES_BATCHES));
     }
     let Some(hosts) = batch_target(steps.iter().map(|planned| &planned.step)) else { return Ok(()) };
     for (index, Planned { step, .. }) in steps.iter().enumerate() {
@@ -31,6 +37,21 @@ pub(crate) fn resolve(state: &State, scope: &Scope, steps: &mut [Planned]) -> Re
         }
     }
     Ok(())
+}
+
+/// Finds a step that would change several hosts of the batches together, although its job does not ask for that.
+pub(in crate::runs) fn escaping_step(state: &State, scope: &Scope, steps: &[Planned]) -> Option<usize> {
+    let run = steps.first()?.job()?;
+    let (pace, hosts) = run.pace.zip(batch_target(steps.iter().map(Planned::run_step)))?;
+    // An earlier release has steps of its own.
+    let job = state.job(&run.name).filter(|_| run.choices.source.is_none())?;
+    let batched = state.nodes_of(scope.cluster.as_ref()?).filter(|node| includes(state, scope, hosts, node));
+    let batched = Vec::from_iter(batched);
+    job.steps.iter().zip(steps).position(|(written, Planned { step, action, .. })| {
+        step.part == StepPart::Once
+            && pace.may_be_escaped_by(written, action)
+            && batched.iter().filter(|node| includes(state, scope, &step.target, node)).nth(1).is_some()
+    })
 }
 
 /// The target whose hosts form the batches. `None` if no step runs in batches.

@@ -12,7 +12,7 @@ use rscaler_model::holds::{StepWait, words};
 use rscaler_model::{HostState, MachineFacts, Name, RolloutHost, Run, RunId, StepPart, Stop};
 
 /// How long a batch waits for its balancers, and for healthy readings.
-const WAIT_MAX: Duration = Duration::from_secs(300);
+pub const WAIT_MAX: Duration = Duration::from_secs(300);
 /// How long a batch waits while AWS has not yet reported the health of a returning host. A network load balancer alone can take five
 /// minutes.
 const JOINING_MAX: Duration = Duration::from_secs(900);
@@ -45,6 +45,10 @@ impl State {
         if let Some((other, host)) = versioned::rejoin_batch(self, run, &hosts) {
             self.hold_run(id, index, StepWait::OtherDrain(other, host));
             return true;
+        }
+        // A host is checked before it serves.
+        if step.is_inner {
+            return false;
         }
         if !is_work {
             self.bring_back(run, &hosts);

@@ -9,7 +9,10 @@
 //! [`batches`] chooses the hosts, [`outcomes`] follows what becomes of each, and [`drain`] takes them out of service meanwhile.
 
 mod batches;
-mod drain;
+pub(in crate::runs) mod checks;
+#[cfg(test)]
+mod defaults_test;
+pub(crate) mod drain;
 pub(crate) mod last_host;
 mod outcomes;
 #[cfg(test)]

@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use crate::balancing::drains::was_absent;
 use crate::releases::versioned::{broken_by_rollback, is_closing_message, stops_at};
 use crate::runs::jobs::placement;
-use crate::task_facts::failed_hosts;
+use crate::runs::versioned;
+use crate::task_facts::{self, failed_hosts};
 use crate::tasks::facts::was_false_before;
 use crate::{Notice, State};
 use rscaler_model::{
-    HostState, Name, OnFailure, Rollout, Run, RunId, StepPart, StepState, Stop, Task, TaskId, TaskState,
-    Timestamp, When,
+    HostState, Name, OnFailure, Rollout, Run, RunId, StepPart, StepState, Stop, Task, TaskFailure, TaskId,
+    TaskState, Timestamp, When,
 };
 
 /// What a task has done to one host.
@@ -33,6 +34,8 @@ impl State {
         let Some((run, rollout)) = self.rollout_of(id) else { return };
         let step = &run.steps[index as usize];
         let when = step.when;
+        let is_rollback = versioned::repairs(self, step);
+        let is_check = step.is_inner;
         let is_optional = step.on_failure == OnFailure::Continue;
         let is_cancelled = run.cancel_requested || rollout.stop.is_some();
         let Some(action) = self.plan(&step.plan) else { return };
@@ -60,7 +63,6 @@ impl State {
                 if is_work {
                     host.changed = host.changed.or(changed);
                 }
-                let is_rollback = matches!(when, When::Failed | When::Cancelled);
                 match host.state {
                     _ if is_left_out => host.state = HostState::LeftOut,
                     HostState::RollbackFailed => {}
@@ -75,7 +77,10 @@ impl State {
                     _ => {}
                 }
             });
-            if has_failed {
+            if has_failed && is_check {
+                // The steps with `when: failed` may come before the check.
+                self.fail_host_late(id, &node);
+            } else if has_failed {
                 self.fail_host(id, &node);
             }
             if has_broken_good_host {
@@ -137,8 +142,8 @@ impl State {
     /// a task whose check has failed looks the same, although its script has run.
     pub(crate) fn has_run_nothing(&self, task: &Task) -> bool {
         let Some(action) = self.action_of(task.id) else { return false };
-        action.kind.content().is_resumable()
-            && action.spread.health.is_none()
+        let lacks_input = task_facts::failure(self, task).as_deref() == Some(&TaskFailure::MissingInput);
+        (lacks_input || action.kind.content().is_resumable() && action.spread.health.is_none())
             && task.history.iter().all(|attempt| attempt.ran_nothing())
     }
 
@@ -177,6 +182,7 @@ impl State {
         });
         let state = if has_missed_step { HostState::Unverified } else { HostState::Done };
         let is_rolling_back = rollout.is_rolling_back;
+        let unrepaired = versioned::unrepaired(self);
         if rollout.waits_since.is_some() {
             return;
         }
@@ -195,9 +201,8 @@ impl State {
             }
             change_batch(rollout, HostState::Running, state);
             if is_rolling_back {
-                // No rollback step has changed the state of these hosts. Mark them as unverified, so that they do not wait for another
-                // rollback batch.
-                change_batch(rollout, HostState::AwaitsRollback, HostState::Unverified);
+                // No step has repaired these hosts. Change their state, so that they do not wait for another rollback batch.
+                change_batch(rollout, HostState::AwaitsRollback, unrepaired);
             }
         });
     }
@@ -315,7 +320,9 @@ impl State {
     fn stop_waiting_step(&mut self, id: RunId, index: u32) {
         let Some(step) = self.run(id).map(|run| &run.steps[index as usize]) else { return };
         let only_waits = step.when.is_forward()
-            && self.plan(&step.plan).is_some_and(|action| matches!(action.kind.as_str(), "verify" | "pause"));
+            && self
+                .plan(&step.plan)
+                .is_some_and(|action| matches!(action.kind.as_str(), "verify" | "check" | "pause"));
         match step.state {
             StepState::NeedsApproval => self.continue_rollout(id),
             StepState::Running if only_waits => step.tasks.iter().for_each(|task| self.request_cancel(task)),

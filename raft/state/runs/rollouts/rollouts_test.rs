@@ -42,7 +42,12 @@ fn condition() -> VerifyAction {
 
 fn rollback(is_full_rollback: bool) -> Step {
     Step {
-        options: StepOptions { when: When::Failed, is_full_rollback, ..StepOptions::default() },
+        options: StepOptions {
+            when: When::Failed,
+            is_full_rollback,
+            repairs: true,
+            ..StepOptions::default()
+        },
         ..script("undo")
     }
 }

@@ -1,11 +1,12 @@
-//! With a strict `verify`, a changed host serves only while that step checks it, or after it has passed the check.
+//! With a strict `verify`, a changed host serves only while that step checks it, or after it has passed the check. The steps of
+//! [`super::checks`] count as strict, too.
 
 use std::collections::BTreeSet;
 
 use crate::State;
 use crate::runs::jobs::placement::hosts_in_batch;
 use crate::tasks::facts::was_false_before;
-use rscaler_model::{ActionKind, HostState, Name, OnFailure, Run, RunStep, StepPart, TaskId, TaskState};
+use rscaler_model::{HostState, Name, OnFailure, Run, RunStep, StepPart, TaskId, TaskState};
 
 impl State {
     /// Drains the host of a strict `verify` task that has failed or was cancelled. The host must not keep serving while the rest of its
@@ -48,8 +49,7 @@ impl State {
     }
 
     pub(super) fn is_strict_verify(&self, step: &RunStep) -> bool {
-        let kind = self.plan(&step.plan).map(|action| &action.kind);
-        matches!(kind, Some(ActionKind::Verify(verify)) if verify.is_strict)
+        self.plan(&step.plan).is_some_and(|action| action.kind.must_be_passed())
             && step.part != StepPart::Once
             && step.when.is_forward()
             && step.on_failure == OnFailure::Stop

@@ -26,7 +26,7 @@ class Network:
 
 def first_job(**fields: object) -> Step:
     """The job for `web01` in a step on three hosts."""
-    flags = ("is_limited", "is_stated", "is_together", "is_canary", "is_project", "is_strict")
+    flags = ("is_limited", "is_stated", "is_together", "is_canary")
     step = {"nodes": ["web01", "web02", "web03"], "first": "web01", "apart_for": None, "parallelism": 1}
     step |= {"batches": [], "spared": [], "dead": [], "excusable": [], "up_to_date": []}
     return Step({"host": "web01", "step": step | dict.fromkeys(flags, False) | fields}, Refused, Network())
@@ -40,7 +40,7 @@ def warnings_of(act: Callable[[Step], object], step: Step) -> str:
 
 def first_batch() -> Step:
     """The job for `web01`, which is alone in its batch."""
-    return first_job(nodes=["web01"], batches=["web01", "web02", "web03"], spared=["web02", "web03"], is_strict=True)
+    return first_job(nodes=["web01"], batches=["web01", "web02", "web03"], spared=["web02", "web03"])
 
 
 def named(*names: str) -> list[Host]:
@@ -48,47 +48,22 @@ def named(*names: str) -> list[Host]:
 
 
 class Objections(unittest.TestCase):
-    def test_only_a_strict_step_refuses_what_the_first_release_ran(self) -> None:
+    def test_a_script_that_may_not_do_what_its_action_means_is_refused(self) -> None:
         for said, fields, act in [
             ("the target is", {}, lambda step: step.select("deploy", [DATABASE], Choice.FILE)),
             ("the target is", {}, lambda step: step.select("deploy", [DATABASE], Choice.TASK)),
-            ("not clear", {}, lambda step: step.doubt("it is not clear")),
+            ("runs once", {"apart_for": "max_failures"}, lambda step: step.gather([ONCE])),
             ("runs once", {"apart_for": "batch"}, lambda step: step.gather([ONCE])),
             ("turns to web02", {"apart_for": "batch"}, lambda step: step.visit("web02")),
             ("again for each host", {"apart_for": "health"}, lambda step: step.end_unused("reload", True)),
             ("is a canary", {"apart_for": "canary", "is_canary": True}, lambda step: step.require_work()),
         ]:
-            with self.subTest(said):
-                self.assertRegex(warnings_of(act, first_job(**fields)), f"^warning: .*{said}")
-                with self.assertRaisesRegex(Refused, said):
-                    act(first_job(is_strict=True, **fields))
-
-    def test_a_project_is_refused_if_it_would_reach_other_hosts_than_in_its_checkout(self) -> None:
-        with self.assertRaises(Refused):
-            first_job(is_project=True).doubt("it is not clear")
-
-    def test_max_failures_gives_way_to_a_script_that_needs_one_fab(self) -> None:
-        step = first_job(apart_for="max_failures")
-        self.assertIn("`max_failures` has no effect", warnings_of(lambda it: it.gather([ONCE]), step))
-        self.assertTrue(step.is_together and step.stays(DATABASE, Choice.DECORATOR))
+            with self.subTest(said), self.assertRaisesRegex(Refused, said):
+                act(first_job(**fields))
 
     def test_a_rollout_never_leaves_its_target_for_the_hosts_of_a_stage(self) -> None:
-        with self.assertRaisesRegex(Refused, "`canary`"):
+        with self.assertRaisesRegex(Refused, "the target is"):
             warnings_of(lambda step: step.select("deploy", [DATABASE], Choice.TASK), first_job(apart_for="canary"))
-
-    def test_a_script_may_visit_other_hosts_in_a_rollout_but_not_replace_it(self) -> None:
-        def visit_others(step: Step) -> None:
-            step.visit("web02")
-            step.visit("web03")
-
-        step = first_job(apart_for="canary")
-        step.turn = Turn()
-        with self.assertRaisesRegex(Refused, "turns to web03"):
-            warnings_of(visit_others, step)
-        step = first_job(apart_for="canary")
-        step.turn = Turn()
-        step.turn.use()
-        self.assertIn("turns to web03", warnings_of(visit_others, step))
 
     def test_a_group_is_refused_before_its_first_member_if_it_would_replace_the_turns(self) -> None:
         for step in first_job(apart_for="batch"), first_batch():
@@ -102,7 +77,7 @@ class Objections(unittest.TestCase):
         self.assertFalse(first_job(parallelism=2).exceeds(2))
         pool = Reason("it has a `pool_size`", advice="set `parallelism`")
         for field, is_together in (None, True), ("fab: each", False):
-            step = first_job(apart_for=field, is_strict=True)
+            step = first_job(apart_for=field)
             warnings = warnings_of(lambda it: it.gather([pool]), step)
             self.assertEqual((step.is_together, "pool_size" in warnings), (is_together, not is_together))
 
@@ -137,7 +112,7 @@ class Batches(unittest.TestCase):
 
 
 def release(*dead: str, **fields: object) -> Step:
-    step = first_job(is_strict=True, excusable=["web01", "web02", "web03"], **fields)
+    step = first_job(excusable=["web01", "web02", "web03"], **fields)
     step.logins.dead.update(dead)
     return step
 
@@ -153,7 +128,7 @@ class Releases(unittest.TestCase):
         self.addCleanup(silence.__exit__, None, None, None)
 
     def test_a_task_leaves_out_a_dead_host_but_the_script_may_connect_to_it(self) -> None:
-        step = first_job(nodes=["web01", "web03"], dead=["web02"], is_together=True, is_strict=True)
+        step = first_job(nodes=["web01", "web03"], dead=["web02"], is_together=True)
         self.assertEqual(turns(step, "web01", "web02", "web03"), ["web01", "web03"])
         self.assertIn("leaves out web02: this release goes on without dead", self.told.getvalue())
         step.visit("web02")
@@ -180,6 +155,6 @@ class Releases(unittest.TestCase):
     def test_a_host_catches_up_alone_and_may_have_nothing_to_do(self) -> None:
         for choice in Choice.FILE, Choice.TASK, Choice.DECORATOR:
             for hosts, expected in (named("web01", "web02"), named("web01")), (named("web02"), []):
-                step = first_job(nodes=["web01"], up_to_date=["web02", "web03"], is_limited=True, is_strict=True)
+                step = first_job(nodes=["web01"], up_to_date=["web02", "web03"], is_limited=True)
                 self.assertEqual(step.select("deploy", hosts, choice), expected)
                 step.require_work()

@@ -21,6 +21,12 @@ pub(super) enum ChangeKind {
     Kernel,
 }
 
+impl ChangeKind {
+    fn installs(self) -> bool {
+        matches!(self, ChangeKind::Release | ChangeKind::Rollback)
+    }
+}
+
 /// Distinguishes changes that have the same title.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Content {
@@ -119,6 +125,10 @@ impl Folded {
         }
         if self.entries.len() == self.limit {
             return false;
+        }
+        // The order of a host's versions matters, so no release is folded across another.
+        if occurrence.change.kind.installs() {
+            self.oldest.retain(|change, _| !change.kind.installs());
         }
         self.oldest.insert(occurrence.change.clone(), self.entries.len());
         self.entries.push(Entry { newest: occurrence, first: at, last: at, count: 1 });

@@ -58,7 +58,7 @@ fn finding(question: &Question, usage: Usage) -> Option<Finding> {
         Hazard::UndeclaredSecret => usage.if_unset >= Use::Tested,
         Hazard::UnsetParameter => usage.if_unset >= harmful,
         Hazard::EmptyParameter => usage.if_empty >= harmful,
-        Hazard::MissingResult => usage.if_unset == Use::Unguarded,
+        Hazard::MissingResult => usage.if_unset == Use::Unguarded && !question.script.is_strict(),
     };
     if !is_real {
         return None;

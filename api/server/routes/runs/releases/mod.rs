@@ -36,7 +36,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .pages()
             .answers::<List<ReleaseEntry>>(200, "One page, newest first."),
         Endpoint::post("/api/v1/clusters/{name}/releases/rollback", of_job, "Rolls a cluster back to an earlier release", roll_back)
-            .describe("It needs the right to start the release's job, and cancels that job's unfinished releases to the cluster.")
+            .describe("It needs the right to start the release's job, and cancels the unfinished releases of that job, and all others that have changed hosts of the cluster.")
             .body_as::<RollbackRequest>(&["application/json"], Required::False)
             .answers::<RunStarted>(202, started),
         Endpoint::post("/api/v1/clusters/{name}/releases/rollback/plan", of_job, "Shows what a rollback would do", plan_rollback)
@@ -99,13 +99,7 @@ impl ReleaseStart {
             let job = state.job(&start.job).ok_or_else(|| missing(Kind::Job, &start.job))?;
             let release = show(state, source, entry);
             let is_rollback = start.scope.cluster.as_ref() == Some(source);
-            plan.warnings.extend(changed_inputs(
-                state,
-                source,
-                entry,
-                &state.preview_job(start)?,
-                is_rollback,
-            ));
+            check_inputs(state, source, entry, &state.preview_job(start)?, is_rollback)?;
             let with = release_reuse::values(job, entry, start);
             let present =
                 start.scope.cluster.as_ref().and_then(|cluster| present_values(state, cluster, &start.job));
@@ -237,30 +231,22 @@ fn count_hosts_with(state: &State, cluster: &Name, job: &Name, run: RunId) -> us
     installed.filter(|release| release.run == run).count()
 }
 
-/// Warns of stored files and pushed projects that the hosts get in another version than the release had.
-fn changed_inputs(
+/// Refuses to install a stored file or a pushed project in another version than the release had.
+fn check_inputs(
     state: &State,
     source: &Name,
     entry: &HistoryEntry,
     steps: &[StepPreview],
     is_rollback: bool,
-) -> Vec<String> {
+) -> Result<(), Problem> {
     let gets_record = is_rollback || releases::is_pinned(state, &entry.release);
-    let advice = if is_rollback {
-        "The release has no record of it, so their version will be unconfirmed"
-    } else {
-        "With `pin_files: true`, a promotion carries the files of the steps on the cluster"
-    };
     let changed =
         releases::changed_inputs(state, source, entry, steps.iter().map(|step| &*step.action), gets_record);
-    let number = entry.release.number;
-    let mut warnings = Vec::new();
-    for (kind, name) in changed {
-        warnings.push(format!(
-            "{kind} `{name}` has changed since release {number}, and the hosts get it as it is now. {advice}"
-        ));
-    }
-    warnings
+    let Some((kind, name)) = changed.first() else { return Ok(()) };
+    Err(Problem::conflict(format!(
+        "{kind} `{name}` has changed since release {}, which has no record of it: store the version that you want, and run job `{}`",
+        entry.release.number, entry.release.job
+    )))
 }
 
 fn show(state: &State, cluster: &Name, entry: &HistoryEntry) -> ReleaseEntry {

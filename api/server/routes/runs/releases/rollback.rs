@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use rscaler_access::jobs::may_choose;
-use rscaler_model::{Arguments, Kind, Name, ReleaseSource, SourceKind};
+use rscaler_model::{Arguments, Name, ReleaseSource, SourceKind};
 use rscaler_state::releases::{self, HistoryEntry, ReleaseStatus};
 use rscaler_state::{State, release_reuse};
 use rscaler_types::{Problem, RollbackRequest};
 
 use super::{ReleaseStart, current_cluster, history_for, numbered};
 use crate::request::Request;
-use crate::routes::resources::job_warnings::failing_balancer;
+use crate::routes::resources::job_review::failing_balancer;
 use crate::routes::runs::outcomes::host_list;
 
 pub(super) async fn read(request: &mut Request) -> Result<ReleaseStart, Problem> {
@@ -43,14 +43,6 @@ pub(super) fn warnings(state: &State, cluster: &Name, entry: &HistoryEntry) -> V
         ));
     }
     warnings.extend(failing_balancer(state, cluster));
-    for (job, _) in state.objects_of(Kind::Job).filter(|(job, _)| **job != release.job) {
-        for run in releases::open_runs(state, cluster, job) {
-            warnings.push(format!(
-                "run {} of job `{job}` has not ended: if it installs the same application, cancel it, or it overwrites this rollback when it goes on",
-                run.id
-            ));
-        }
-    }
     if let Some(other) =
         state.releases_of(cluster).iter().find(|other| release_reuse::may_overwrite(state, release, other))
     {

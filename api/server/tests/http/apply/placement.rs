@@ -1,4 +1,4 @@
-//! Where the steps of a job run, and the warnings for steps that run elsewhere than they seem to.
+//! Where the steps of a job run, and the refusal of steps that would run elsewhere than they seem to.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ const STAGES: &str = r#"
 - {kind: node, name: stg01, cluster: staging, hostname: 10.0.1.1, ssh_profile: ops}
 - {kind: node, name: db01, cluster: db, hostname: 10.0.2.1, ssh_profile: ops, labels: {role: db, stage: web, slot: $shard}}
 - {kind: node, name: stg-db01, cluster: staging-db, hostname: 10.0.3.1, ssh_profile: ops, labels: {role: db, stage: staging}}
-- {kind: action, name: play, type: ansible, playbook: "- hosts: all"}
+- {kind: action, name: play-with-shard, type: ansible, playbook: "- hosts: '{{ shard }}'"}
 - {kind: action, name: play-shard, type: ansible, playbook: "- hosts: all", parameters: [{name: shard}]}
 - {kind: action, name: in-turns, type: command, script: "true", batch: 1}
 "#;
@@ -37,7 +37,10 @@ async fn one_job_gives_each_cluster_its_own_database() {
     let fixture = stages().await;
     for (target, hosts) in [
         (json!({"cluster": "${cluster.labels.database}"}), ["stg-db01", "db01"]),
-        (json!({"labels": "role=db,stage=${cluster.name}", "expand_labels": true}), ["stg-db01", "db01"]),
+        (
+            json!({"labels": "role=db,stage=${cluster.name}", "nodes": ["*"], "expand_labels": true}),
+            ["stg-db01", "db01"],
+        ),
         (json!({"node": "db$shard"}), ["db01", "db01"]),
     ] {
         let saved = save(&fixture, &format!("script: migrate, target: {target}")).await;
@@ -45,9 +48,15 @@ async fn one_job_gives_each_cluster_its_own_database() {
         assert_eq!(fixture.get("/api/v1/jobs/ship").await.json()["steps"][0]["target"], target);
         for (cluster, host) in ["staging", "web"].into_iter().zip(hosts) {
             let plan = fixture.post("/api/v1/jobs/ship/plan", json!({"cluster": cluster})).await;
-            assert_eq!(plan.json()["steps"][0]["nodes"], json!([host]), "{}", plan.text());
-            let is_of_other_stage = (cluster, host) == ("staging", "db01");
-            assert_eq!(plan.text().contains("in step"), is_of_other_stage, "{}", plan.text());
+            if (cluster, host) == ("staging", "db01") {
+                assert!(
+                    plan.status == 422 && plan.text().contains("the `database` of cluster `web`"),
+                    "{}",
+                    plan.text()
+                );
+            } else {
+                assert_eq!(plan.json()["steps"][0]["nodes"], json!([host]), "{}", plan.text());
+            }
         }
     }
 }
@@ -55,7 +64,7 @@ async fn one_job_gives_each_cluster_its_own_database() {
 #[tokio::test]
 async fn a_label_stays_text_although_the_job_has_a_parameter_of_that_name() {
     let fixture = stages().await;
-    save(&fixture, "script: migrate, target: {labels: slot=$shard}").await;
+    save(&fixture, "script: migrate, target: {cluster: db, labels: slot=$shard}").await;
     let plan = fixture.post("/api/v1/jobs/ship/plan", json!({"cluster": "web"})).await;
     assert_eq!(plan.json()["steps"][0]["nodes"], json!(["db01"]), "{}", plan.text());
 }
@@ -95,43 +104,126 @@ async fn the_admin_of_a_cluster_cannot_point_a_shared_job_at_other_hosts() {
 }
 
 #[tokio::test]
-async fn apply_the_plan_and_the_start_warn_of_the_same_steps() {
+async fn a_job_that_could_mean_two_things_is_refused_at_the_field_that_decides_it() {
     let fixture = stages().await;
-    for (step, warning) in [
-        ("script: restart, target: {labels: app=shop}", Some("all at once")),
-        ("script: restart, target: {cluster: web}", Some("all at once")),
+    for (step, field) in [
+        ("script: restart, target: {labels: app=shop}, on_rollback: repeat", Some("/runs")),
+        ("script: restart, target: {cluster: web}", Some("/runs")),
         ("script: restart, target: {labels: app=shop}, runs: in-batches", None),
-        ("script: fetch, target: {labels: app=shop}, runs: once", None),
-        ("script: migrate, target: {labels: role=db}", Some("clusters `db`, `staging-db`")),
+        ("script: fetch, target: {labels: app=shop}, runs: once", Some("/on_rollback")),
+        ("script: fetch, target: {labels: app=shop}, runs: once, on_rollback: skip", None),
+        ("script: migrate, target: {node: web01}", Some("/on_rollback")),
+        ("script: migrate, target: {labels: role=db}, on_rollback: skip", Some("/target")),
+        ("script: migrate, target: {nodes: ['db*']}, on_rollback: skip", Some("/target")),
+        ("script: migrate, target: {nodes: ['*/db*']}", None),
         ("script: migrate, target: {labels: role=db, nodes: ['*']}", None),
-        ("script: migrate, target: {labels: stage=$stage}", Some("is not replaced")),
-        ("script: tag, with: {tag: v$shard}", Some("does not replace")),
-        ("action: play", Some("parameter `shard`:")),
-        ("action: play-shard", None),
+        ("script: migrate, target: {labels: role=db, cluster: db}", None),
+        ("script: migrate, target: {cluster: staging-db}", Some("/target")),
+        ("script: migrate, target: {cluster: db, labels: stage=$stage}", Some("/target")),
+        ("script: tag, with: {tag: v$shard}", Some("/with")),
+        ("verify: 'up{version=\"$typo\"}'", Some("/verify")),
+        ("script: reboot", Some("")),
+        ("action: in-turns", Some("")),
         ("action: in-turns, target: {cluster: db}", None),
-        ("script: migrate, target: {labels: old=yes}", None),
+        ("action: play-with-shard", Some("")),
+        ("action: play-shard", None),
     ] {
-        let saved = save(&fixture, step).await.text();
-        let unchanged = save(&fixture, step).await.text();
-        let [plan, started] = warnings_of_start(&fixture, json!({"cluster": "web"})).await;
-        for text in [saved, unchanged, plan, started] {
-            assert_eq!(text.contains(warning.unwrap_or("in step")), warning.is_some(), "{step}: {text}");
+        let job =
+            "kind: job, name: ship, cluster: web, release: true, parameters: [{name: shard, default: '01'}]";
+        let answer =
+            apply(&fixture, "", &format!("{{{job}, steps: [{{{step}}}, {{script: install}}]}}")).await;
+        match field {
+            Some(field) => {
+                assert_eq!(answer.pointers(), [format!("/0/steps/0{field}")], "{step}: {}", answer.text())
+            }
+            None => assert!(
+                answer.status == 200 && !answer.text().contains("in step"),
+                "{step}: {}",
+                answer.text()
+            ),
         }
     }
+}
+
+#[tokio::test]
+async fn a_new_host_elsewhere_changes_neither_a_stored_job_nor_its_hosts() {
+    let fixture = stages().await;
+    let job = "{kind: job, name: reset, cluster: web, steps: [{script: reset, target: {labels: old=yes}}]}";
+    fixture.apply(job).await;
+    fixture
+        .apply("{kind: node, name: stg02, cluster: staging, hostname: 10.0.1.2, labels: {old: 'yes'}}")
+        .await;
+    fixture.apply(job).await;
+    let plan = fixture.post("/api/v1/jobs/reset/plan", json!({})).await;
+    assert_eq!(plan.json()["steps"][0]["nodes"], json!(["web02"]), "{}", plan.text());
+}
+
+#[tokio::test]
+async fn a_start_warns_of_a_step_that_it_leaves_out() {
+    let fixture = stages().await;
+    save(&fixture, "script: migrate, target: {labels: old=yes}").await;
     for text in warnings_of_start(&fixture, json!({"node": "web01"})).await {
         assert!(text.contains("`migrate` is skipped"), "{text}");
     }
 }
 
 #[tokio::test]
-async fn a_webhook_answers_with_the_warnings_of_its_run() {
+async fn a_release_shows_its_defaults_and_each_way_to_opt_out_of_them() {
     let fixture = stages().await;
-    let job = "{kind: job, name: ship, cluster: web, webhook: {secret: a-long-secret}, \
-               steps: [{script: migrate, target: {labels: role=db}}]}";
-    fixture.apply(job).await;
-    let request = fixture.request(Method::POST, "/api/v1/jobs/ship/webhook", "a-long-secret");
-    let answer = Answer::read(request.json(&json!({})).send().await.unwrap()).await;
-    assert!(format!("{:?}", answer.headers).contains("clusters `db`, `staging-db`"), "{}", answer.text());
+    let shown = async |fields: &str| {
+        fixture.apply(&format!("{{kind: job, name: ship, release: true, {fields} steps: [{{script: install}}, {{verify: up}}]}}")).await;
+        let job = fixture.get("/api/v1/jobs/ship").await.json();
+        let again = fixture.put("/api/v1/jobs/ship", job.clone()).await.json();
+        assert_eq!(again["version"], job["version"], "{fields}");
+        json!([
+            job["batch"],
+            job["canary"],
+            job["drain"],
+            job["checks"],
+            job["rollback"],
+            job["overlap"],
+            job["steps"][1]["strict"]
+        ])
+    };
+    assert_eq!(shown("").await, json!(["25%", 1, true, true, "previous", "queue-by-cluster", true]));
+    assert_eq!(
+        shown("batch: none, rollback: none, overlap: queue,").await,
+        json!(["none", null, null, null, "none", "queue", true])
+    );
+    assert_eq!(
+        shown("batch: 2, drain: false, checks: false,").await,
+        json!([2, null, false, false, "previous", "queue-by-cluster", true])
+    );
+}
+
+#[tokio::test]
+async fn the_probe_of_a_clusters_health_follows_that_field_and_nothing_else() {
+    let fixture = stages().await;
+    let path = "/api/v1/counters/rscaler.health.staging";
+    let becomes = async |url: Value| {
+        let follows = async {
+            while fixture.get(path).await.json()["url"] != url {
+                tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+            }
+        };
+        tokio::time::timeout(std::time::Duration::from_secs(30), follows).await.unwrap();
+    };
+    for url in ["http://{host}:8080/health", "tcp://localhost:5432"] {
+        fixture
+            .apply(&format!("{{kind: cluster, name: staging, health: '{url}', unhealthy: 'up == 0'}}"))
+            .await;
+        becomes(json!(url)).await;
+        assert_eq!(fixture.get("/api/v1/clusters/staging").await.json()["unhealthy"], "up == 0");
+    }
+    assert_eq!(fixture.send(Method::PATCH, path, json!({"interval": "1s"})).await.status, 422);
+    for url in
+        ["http://shop.example.com/{host}", "http://ada:pw@{host}/", "http://{host}/?key=1", "{host}:8080"]
+    {
+        let refused = fixture.send(Method::PATCH, "/api/v1/clusters/staging", json!({"health": url})).await;
+        assert_eq!(refused.pointers(), ["/health"], "{url}");
+    }
+    fixture.apply("{kind: cluster, name: staging}").await;
+    becomes(Value::Null).await;
 }
 
 #[tokio::test]
@@ -202,59 +294,34 @@ async fn a_step_with_secrets_blocks_only_the_hosts_that_its_variables_can_choose
 }
 
 #[tokio::test]
-async fn the_run_of_a_schedule_shows_its_warnings() {
-    let fixture = stages().await;
-    let documents = r#"
-- {kind: job, name: hotfix, cluster: web, release: true, steps: [{script: patch}]}
-- {kind: job, name: ship, cluster: web, release: true, steps: [{script: migrate, target: {labels: role=db}}]}
-- {kind: schedule, name: nightly, cron: "0 3 29 2 *", job: ship}
-"#;
-    fixture.apply(documents).await;
-    assert_eq!(fixture.post("/api/v1/jobs/hotfix/run", json!({})).await.status, 202);
-    let started = fixture.post("/api/v1/schedules/nightly/run", json!({})).await;
-    assert_eq!(started.status, 202, "{}", started.text());
-    let run = fixture.get(&format!("/api/v1/runs/{}", started.json()["run"])).await.json();
-    for words in ["clusters `db`, `staging-db`", "of job `hotfix`"] {
-        assert!(run["warnings"].to_string().contains(words), "{run}");
-    }
-}
-
-#[tokio::test]
-async fn a_schedule_and_a_trigger_get_the_warning_of_a_job_whose_selector_leaves_its_cluster() {
+async fn a_schedule_and_a_trigger_are_refused_if_a_selector_matches_outside_their_cluster() {
     let fixture = stages().await;
     let wide = "{script: flush, target: {labels: role=db}}";
     fixture
         .apply(&format!(
             "- {{kind: job, name: anywhere, steps: [{wide}]}}
-- {{kind: job, name: of-db, cluster: db, steps: [{wide}]}}
 - {{kind: job, name: per-cluster, steps: [{wide}, {{script: reload, target: cluster}}]}}"
         ))
         .await;
-    for (work, is_warned) in [
+    for (work, is_refused) in [
         (format!("steps: [{wide}]"), true),
         ("steps: [{script: flush, target: {labels: role=db, cluster: db}}]".to_string(), false),
         ("steps: [{script: flush, target: {labels: role=db, nodes: ['*']}}]".to_string(), false),
         ("steps: [{script: flush, target: {labels: stage=web}}]".to_string(), false),
         ("job: anywhere".to_string(), true),
-        ("job: of-db".to_string(), true),
         ("job: per-cluster".to_string(), false),
     ] {
-        let schedule = format!(
-            "{{kind: schedule, name: flush, cluster: db, cron: '0 3 1 1 *', overlap: allow, {work}}}"
-        );
+        let schedule = format!("{{kind: schedule, name: flush, cluster: db, cron: '0 3 1 1 *', {work}}}");
         let trigger = format!("{{kind: trigger, name: flush, clusters: [db], expr: 'up == 7', {work}}}");
-        let mut answers = Vec::new();
-        // The second time, the document is unchanged.
-        for document in [&schedule, &schedule, &trigger, &trigger] {
-            answers.push(apply(&fixture, "", document).await);
-        }
-        let run = fixture.post("/api/v1/schedules/flush/run", json!({})).await.json()["run"].clone();
-        answers.push(fixture.get(&format!("/api/v1/runs/{run}")).await);
-        for answer in answers {
-            let text = answer.text();
-            assert_eq!(answer.status, 200, "{work}: {text}");
-            let has_warning = text.contains("the selector reaches hosts of the clusters `db`, `staging-db`");
-            assert_eq!(has_warning, is_warned, "{work}: {text}");
+        for document in [schedule, trigger] {
+            let answer = apply(&fixture, "", &document).await;
+            let names_cluster = answer.text().contains("in the cluster `staging-db`");
+            assert_eq!(
+                (answer.status == 422, names_cluster),
+                (is_refused, is_refused),
+                "{document}: {}",
+                answer.text()
+            );
         }
     }
 }

@@ -126,9 +126,7 @@ class Chooser:
             self.calls.append(Call(name, named(name), Traits(named(name), named), hosts, roles, excluded, at == len(known)))
         self.host_string = env.host_string
         self.note_changes(Choice.FILE)
-        # In 0.1.0, `@runs_once` on all tasks set a rollout aside, whatever these tasks do.
-        is_once = (call.runs_once_only if self.step.is_strict else hasattr(call.task, "once_as") for call in self.calls)
-        if self.calls and all(is_once):
+        if self.calls and all(call.runs_once_only for call in self.calls):
             self.step.hand_over(f"`{'`, `'.join(call.name for call in self.calls)}` runs once for all hosts")
         working = [call for call in self.calls if not call.sets_stage]
         self.has_one_choice = all(call.own_choice == working[0].own_choice for call in working)
@@ -243,11 +241,7 @@ class Chooser:
             return
         # A task that takes its node out of a balancer has read the node's name by now. Any other is the same for each node.
         if Watched.turns and not Watched.turns[-1].is_used:
-            why = f"the script executes `{name}` on hosts that it chooses itself"
-            # `Step.visit` would refuse the second of them, after the work on the first.
-            if len({host.node for host in hosts} & self.step.nodes) > 1:
-                raise self.step.conflict(why)
-            self.step.object_to(self.step.explain_conflict(why))
+            raise self.step.conflict(f"the script executes `{name}` on hosts that it chooses itself")
         for host in hosts:
             self.step.visit(host.node)
 
@@ -271,7 +265,7 @@ class Chooser:
         turn, doubt, name = Turn(share.shared), self.doubt, settings["command"]
         if doubt:
             advice = "Use `with settings(host_string=...)` for one command, or `env.hosts` for the next tasks"
-            turn.before_use = lambda: self.step.doubt(f"{doubt}, so it is not clear where `{name}` is to run. {advice}")
+            turn.before_use = lambda: self.step.refuse(f"{doubt}, so it is not clear where `{name}` is to run. {advice}")
         self.step.turn = turn
         own_uses = Watched.own_uses
         settings.update(host_string=Given.of(host, turn), host=Given.of(host, turn))
@@ -298,21 +292,11 @@ class Chooser:
         if not named and not env.roles and self.host_string:
             named = [self.host_string]
         of_step: list[str] = [host for host in hosts if isinstance(host, OfStep)]
-        if self.adds_to_step(named):
-            hosts = of_step + named
-        else:
-            # What a task like `staging` appends to the step's nodes is its choice, as it is without `--hosts`.
-            hosts = named if named or env.roles else of_step
+        # What a task like `staging` appends to the step's nodes is its choice, as it is without `--hosts`.
+        hosts = named if named or env.roles else of_step
         excluded = as_list(env.exclude_hosts)
         nodes = {host.node for host in self.resolve(excluded)}
         return [str(host) for host in hosts if host not in excluded and host not in nodes]
-
-    def adds_to_step(self, named: Sequence[str]) -> bool:
-        """Whether the script appends further hosts to those of `fab --hosts` while it is loaded."""
-        is_of_file = self.choice is Choice.FILE and self.read_settings() == self.settings
-        if self.step.is_strict or not is_of_file or env.roles or self.host_string:
-            return False
-        return not any(host.node in self.step.nodes or host.is_local for host in self.resolve(named))
 
     def resolve(self, hosts: Sequence[str]) -> list[Host]:
         return [Host(host, host, {"name": host} if self.is_name(host) else self.look_up(host)) for host in hosts]

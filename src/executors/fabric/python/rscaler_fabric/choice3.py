@@ -52,13 +52,7 @@ class Chooser:
             hosts, choice = choices[at]
             planned.append((call, it, self.step.select(name_of(call), hosts, choice, True, is_whole_choice), choice))
             if choice is Choice.STEP and names_kept_hosts and it.needs_host and self.may_be_local(it):
-                text = explain_local(call, "other tasks name theirs", OWN_STEP)
-                # As in `fab build deploy`: a script that names the target's hosts for a later task prepares that one locally.
-                later = [host for named, by in choices[at + 1 :] if by is Choice.DECORATOR for host in named]
-                if any(host.node in self.step.target for host in later):
-                    self.step.doubt(text)
-                else:
-                    self.step.object_to(text)
+                self.step.refuse(explain_local(call, "other tasks name theirs", OWN_STEP))
         self.step.has_work |= self.is_local and any(choice is Choice.STEP for _, choice in choices)
         self.step.require_work()
         self.step.tell_choice()
@@ -98,14 +92,14 @@ class Chooser:
             yield call
             return
         if self.doubt:
-            self.step.doubt(f"{self.doubt}, so it is not clear where `{name_of(call)}` is to run. {WITHOUT_HOSTS}")
+            self.step.refuse(f"{self.doubt}, so it is not clear where `{name_of(call)}` is to run. {WITHOUT_HOSTS}")
         hosts = [host for host in self.step.hosts() if self.step.is_own(host)]
         for at, host in enumerate(self.step.in_turns(name_of(call), hosts)):
             on_host = self.executor.parameterize(call, {"host": host.given})
             given = Given(on_host, self.check_setting)
             self.step.turn = given.turn
             if traits.connects_elsewhere and self.may_be_local(traits) and not self.step.is_paced:
-                given.turn.before_use = partial(self.step.object_to, explain_local(call, "it opens connections of its own", EACH))
+                given.turn.before_use = partial(self.step.refuse, explain_local(call, "it opens connections of its own", EACH))
             own_uses = Given.own_uses
             yield on_host
             if given.turn.is_used or at > 0:
@@ -140,7 +134,7 @@ class Chooser:
         setting = connection.config.get("host")
         if setting and setting != connection.host:
             conflict = f"`c.host` is a host of this step, but the script's setting `host` is {setting}"
-            self.step.doubt(f"{conflict}. {WITHOUT_HOSTS}")
+            self.step.refuse(f"{conflict}. {WITHOUT_HOSTS}")
 
 
 def name_of(call: Any) -> str:

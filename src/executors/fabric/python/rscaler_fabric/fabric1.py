@@ -163,8 +163,10 @@ def runs_once(step, function):
 
     @wraps(function)
     def guarded(*arguments, **options):
-        if not (step.may_gather or step.is_preparing):
-            step.object_to(step.explain_conflict(f"`{name}` runs once for all hosts"))
+        if step.batches - step.nodes and not step.is_preparing:
+            step.refuse(f"`{name}` has `@runs_once`, but would run in each batch: give it a step of its own, with `runs: once`")
+        elif not (step.may_gather or step.is_preparing):
+            step.refuse(step.explain_conflict(f"`{name}` runs once for all hosts"))
         elif not (step.is_together or step.is_preparing):
             raise Failure(
                 f"`{name}` has `@runs_once`, which was not known before the hosts began side by side: "

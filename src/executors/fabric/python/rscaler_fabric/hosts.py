@@ -4,8 +4,7 @@ With `fab: one`, a single job runs the tasks for all nodes. Otherwise each node 
 If a script can't work like that and the action leaves the choice open, the jobs are gathered: the first one goes on for all
 hosts, and the others end. All jobs run the same script, so they come to the same decision without talking to each other.
 
-A script that may not do what its action means is refused only in a strict step. Other steps have a form that 0.1.0 ran, so
-they get a warning.
+A script that may not do what its action means is refused.
 
 In a job with `batch`, the step has only the nodes of the present batch. The tasks leave out the rest of the target, as they do
 if the start has narrowed it. A task that works for a node of the step may still connect to these.
@@ -20,7 +19,7 @@ import sys
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from enum import Enum
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, NoReturn
 
 from rscaler_fabric.turns import Turn  # type: ignore[import-not-found]
 
@@ -100,8 +99,6 @@ class Step:
         self.target = self.nodes | self.spared | self.dead | self.up_to_date
         self.first: str | None = step["first"]
         self.is_stated: bool = step["is_stated"]
-        self.is_strict: bool = step["is_strict"]
-        self.is_project: bool = step["is_project"]
         self.parallelism: int = step["parallelism"]
         self.is_together: bool = step["is_together"] or len(self.names) == 1
         # The field of the action that forbids to gather the jobs.
@@ -123,13 +120,11 @@ class Step:
         self.turn: Turn | None = None
         # Whether the script has chosen nodes of the step for the present task. It has no turns then.
         self.is_on_nodes = False
-        # The nodes of the step to which the script has turned by itself, while it ignored the node of its turn.
-        self.self_chosen: set[str | None] = set()
 
     @property
     def may_gather(self) -> bool:
-        """Whether one `fab` may serve all hosts if the script needs that. In 0.1.0, `max_failures` did not forbid it."""
-        return self.apart_for is None or self.apart_for == "max_failures" and not self.is_strict
+        """Whether one `fab` may serve all hosts if the script needs that."""
+        return self.apart_for is None
 
     @property
     def serves_node(self) -> bool:
@@ -157,22 +152,13 @@ class Step:
             self.told.add(text)
             print(f"warning: {text}", file=sys.stderr)
 
-    def object_to(self, text: str) -> None:
-        """Refuses the script in a strict step, and warns in any other."""
-        if self.is_strict:
-            raise self.failure(text)
-        self.warn(text)
-
-    def doubt(self, text: str) -> None:
-        """`fab` would act on other hosts without `--hosts` than with it. A project must behave as in its checkout."""
-        if self.is_project:
-            raise self.failure(text)
-        self.object_to(text)
+    def refuse(self, text: str) -> NoReturn:
+        raise self.failure(text)
 
     def end_unused(self, task: str, has_connected: bool) -> None:
         """A task has not used its node, in a script that has hosts of its own. So it is not repeated for the other nodes."""
         if self.apart_for and has_connected:
-            self.object_to(self.explain_conflict(f"`{task}` works only on hosts of its own, and does that again for each host"))
+            self.refuse(self.explain_conflict(f"`{task}` works only on hosts of its own, and does that again for each host"))
         if self.is_together and len(self.names) > 1:
             self.tell(f"`{task}` does not use the hosts of the step, and the script has hosts of its own, so it runs once")
 
@@ -193,7 +179,7 @@ class Step:
         return self.failure(self.explain_conflict(why))
 
     def gather(self, reasons: Iterable[Reason]) -> None:
-        """Leaves the rest to the first job if there is a reason, or objects to the script if the action does not allow that."""
+        """Leaves the rest to the first job if there is a reason, or refuses the script if the action does not allow that."""
         for reason in reasons:
             if self.is_together:
                 return
@@ -204,7 +190,7 @@ class Step:
             elif self.may_gather:
                 self.hand_over(reason.text)
             else:
-                self.object_to(self.explain_conflict(reason.text))
+                self.refuse(self.explain_conflict(reason.text))
 
     def exceeds(self, pool_size: int) -> bool:
         """Whether more jobs than this may run side by side."""
@@ -230,15 +216,8 @@ class Step:
                 advice = "Let the task work on the host that it is given, or at least read that host's name first"
                 raise self.failure(f"the script turns to {node} by itself, but {self.narrowing}. {advice}")
             self.warn(f"the script connects to {node}, although {self.narrowing}")
-        if self.apart_for and node in self.nodes:
-            if self.turn and not self.turn.is_used:
-                self.self_chosen.add(node)
-            why = f"the script turns to {node} while it is the turn of {self.own}"
-            # Such a script goes through the target by itself. Each job would do that again, and a canary would change all.
-            if node != self.own and len(self.self_chosen) > 1:
-                raise self.conflict(why)
-            if node != self.own:
-                self.object_to(self.explain_conflict(why))
+        if self.apart_for and node in self.nodes and node != self.own:
+            raise self.conflict(f"the script turns to {node} while it is the turn of {self.own}")
         self.reached.add(node)
         self.excusable.discard(node or "")
 
@@ -254,11 +233,11 @@ class Step:
             raise self.conflict(why)
 
     def require_agreement(self, task: str, hosts: Sequence[Host], choice: Choice, is_whole_choice: bool) -> None:
-        """Objects to hosts that the script has chosen in place of the target. One task, like a migration, may have others."""
+        """Refuses hosts that the script has chosen in place of the target. One task, like a migration, may have others."""
         outside = [host for host in hosts if host.node not in self.target and not host.is_local]
         replaces_target = choice in (Choice.FILE, Choice.TASK) or is_whole_choice and len(outside) == len(hosts)
         if self.nodes and outside and replaces_target:
-            self.object_to(
+            self.refuse(
                 f"the target is {listed(self.hosts())}, but `{task}` is for {listed(outside)}, by {choice.value}. "
                 "Run the action without a target to let the script choose, or give a target that has these hosts"
             )
@@ -369,11 +348,11 @@ class Step:
             self.tell(f"left out, because the script has no task for them: {listed(left_out)}")
 
     def require_work(self) -> None:
-        """Fails if no job has anything to do. Objects to a canary that would pass without a test."""
+        """Fails if no job has anything to do. Refuses a canary that would pass without a test."""
         if self.idle and not self.has_work:
             raise self.failure(f"no task is for a host of this step: {'; '.join(self.idle)}")
         if self.is_idle_canary and self.apart_for:
-            self.object_to(f"{self.own} is a canary, but no task is for it: leave it out of the target, or set `order`")
+            self.refuse(f"{self.own} is a canary, but no task is for it: leave it out of the target, or set `order`")
 
 
 def listed(hosts: Sequence[Host]) -> str:

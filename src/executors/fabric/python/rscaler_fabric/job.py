@@ -3,7 +3,7 @@
 The peer sends it as
     {"fabfile": "/dir/deploy.py", "root": "/dir", "tasks": ["deploy:version=2.5"], "host": "web01", "user": "deploy",
      "step": {"nodes": ["web01", "web02"], "first": "web01", "is_limited": false, "apart_for": "batch", "is_stated": false,
-              "parallelism": 1, "is_together": false, "is_canary": false, "is_project": false, "is_strict": false,
+              "parallelism": 1, "is_together": false, "is_canary": false,
               "batches": ["web01", "web02", "web03"], "spared": ["web03"], "dead": [], "excusable": [], "up_to_date": []},
      "results": {"values": {"release": "r42"}, "missing": {"backup": "why"}}, "sudo_password": "...", "is_check": false}
 

@@ -7,7 +7,6 @@ import { typedInto } from "../../lib/forms/schema";
 import { inputMoment, inputText } from "../../lib/time";
 import { useNames, useReceivers } from "../hooks/useNames";
 import { PromqlInput } from "../promql/PromqlInput";
-import { UrlCheck } from "../promql/UrlCheck";
 import { MONO, type Part, useField } from "./field";
 import { NameField, OFFERED_MAX } from "./NameField";
 import { SpanField } from "./SpanField";
@@ -61,9 +60,6 @@ export function Text(part: Part) {
     return (
       <Input.Wrapper {...frame} className="whole" labelElement="div">
         <PromqlInput label={common.label} value={text} onChange={change} />
-        {field.name === "unhealthy" && (
-          <UrlCheck cluster={state.value["cluster"] ?? state.value["name"]} success={0} onWrite={change} />
-        )}
       </Input.Wrapper>
     );
   }

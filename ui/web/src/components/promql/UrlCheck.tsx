@@ -1,7 +1,7 @@
 import { Button, Modal, Select, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { type ReactNode, useState } from "react";
-import { send } from "../../api/client";
+import { useState } from "react";
+import { type Schemas, send } from "../../api/client";
 import { tryProbe } from "../../api/probes";
 import { client, objects } from "../../api/queries";
 import { say } from "../../app/toast";
@@ -9,55 +9,85 @@ import { probeCondition, probeFor, urlError } from "../../lib/promql/probe";
 import { useNames } from "../hooks/useNames";
 import { Trouble } from "../parts";
 
+type Test = (probe: Schemas["TryCounter"]) => Promise<void>;
+
 interface Props {
   /** The cluster that is chosen at first, if it exists. */
   cluster: unknown;
-  /** A health check selects the hosts whose probe fails (0). The check of a release needs it to succeed (1). */
-  success: 0 | 1;
-  /** What else changes in the form. The dialog says it before it happens. */
-  note?: ReactNode;
-  onWrite: (condition: string) => void;
+  /** What happens with the URL. The dialog says it beforehand. */
+  note: string;
+  onUse: (url: string, cluster: string, test: Test) => Promise<void>;
+}
+
+/** Says what checks the hosts that a job changes, and offers to give the cluster a health check. */
+export function HealthOfCluster({ cluster }: { cluster: unknown }) {
+  const own = useQuery(objects("cluster")).data?.find(({ name }) => name === cluster);
+  return (
+    <div className="small">
+      <p className="quiet anywhere">
+        A changed host must pass the health check of its cluster{own?.health && ` (${own.health})`}, and each of its
+        probes, exporters, JVMs and servers that worked before.
+      </p>
+      {!own?.health && <SetHealth cluster={cluster} />}
+    </div>
+  );
+}
+
+/** Makes a URL the health check of a cluster. */
+export function SetHealth({ cluster: first, onDone }: { cluster: unknown; onDone?: () => void }) {
+  const use = async (url: string, cluster: string, test: Test) => {
+    await test({ counter: probeFor(url, cluster, []).counter });
+    await send("PATCH", `/api/v1/clusters/${encodeURIComponent(cluster)}`, { health: url });
+    await client.invalidateQueries({ queryKey: ["cluster"] });
+    say(`The health check of ${cluster} is saved.`);
+    onDone?.();
+  };
+  const note =
+    "This tests the URL on one host, and saves it as the cluster's health check. A host that fails it leaves service, and this job waits for each changed host to pass it.";
+  return <UrlCheck cluster={first} note={note} onUse={use} />;
 }
 
 /** Writes the PromQL for "this URL answers", and creates the probe that it reads. */
-export function UrlCheck(props: Props) {
-  const [isOpen, setOpen] = useState(false);
-  const write = (condition: string) => {
-    setOpen(false);
-    props.onWrite(condition);
+export function WriteProbe({ cluster: first, onWrite }: { cluster: unknown; onWrite: (condition: string) => void }) {
+  const counters = useQuery(objects("counter")).data;
+  const use = async (url: string, cluster: string, test: Test) => {
+    const { counter, isStored } = probeFor(url, cluster, counters ?? []);
+    await test(isStored ? { name: counter.name, cluster } : { counter });
+    if (!isStored) {
+      await send("POST", "/api/v1/counters", counter);
+      await client.invalidateQueries({ queryKey: ["counter"] });
+      say(`The counter ${counter.name} is created.`);
+    }
+    onWrite(probeCondition(counter.name));
   };
+  const note =
+    "This tests the URL on one host, creates a counter that probes it unless there is one already, and replaces the condition.";
+  return <UrlCheck cluster={first} note={note} onUse={use} />;
+}
+
+function UrlCheck(props: Props) {
+  const [isOpen, setOpen] = useState(false);
+  const use: Props["onUse"] = (...given) => props.onUse(...given).then(() => setOpen(false));
   return (
     <div className="small">
       <button type="button" className="linkish" onClick={() => setOpen(true)}>
         Check that a URL answers…
       </button>
       <Modal opened={isOpen} onClose={() => setOpen(false)} title="Check that a URL answers">
-        <UrlForm {...props} onWrite={write} />
+        <UrlForm {...props} onUse={use} />
       </Modal>
     </div>
   );
 }
 
-function UrlForm({ cluster: first, success, note, onWrite }: Props) {
+function UrlForm({ cluster: first, note, onUse }: Props) {
   const clusters = useNames("cluster");
-  const counters = useQuery(objects("counter")).data;
   const [chosen, setChosen] = useState(first);
   const [typed, setTyped] = useState("");
   const [isChecked, setChecked] = useState(false);
   const cluster = clusters.find((name) => name === chosen) ?? null;
   const url = typed.trim();
-  const write = useMutation({
-    mutationFn: async (test: typeof tryProbe | null) => {
-      const { counter, isStored } = probeFor(url, String(cluster), counters ?? []);
-      await test?.(isStored ? { name: counter.name, cluster } : { counter });
-      if (!isStored) {
-        await send("POST", "/api/v1/counters", counter);
-        await client.invalidateQueries({ queryKey: ["counter"] });
-        say(`The counter ${counter.name} is created.`);
-      }
-      onWrite(probeCondition(counter.name, success));
-    },
-  });
+  const write = useMutation({ mutationFn: (test: Test) => onUse(url, String(cluster), test) });
   return (
     <form
       className="stack"
@@ -96,18 +126,14 @@ function UrlForm({ cluster: first, success, note, onWrite }: Props) {
           write.reset();
         }}
       />
-      <p className="quiet small">
-        This tests the URL on one host, creates a counter that probes it unless there is one already, and replaces the
-        condition.
-      </p>
-      {note}
+      <p className="quiet small">{note}</p>
       <Trouble error={write.error} />
       <div className="row">
         <Button type="submit" variant="filled" disabled={!cluster} loading={write.isPending}>
           Use this URL
         </Button>
         {/* The test also fails in a cluster that has no host yet. */}
-        {write.isError && <Button onClick={() => write.mutate(null)}>Use it anyway</Button>}
+        {write.isError && <Button onClick={() => write.mutate(async () => undefined)}>Use it anyway</Button>}
       </div>
     </form>
   );

@@ -390,6 +390,7 @@ const FIRST = [
     "rules",
     "cooldown_out",
     "cooldown_in",
+    "health",
     "unhealthy",
     "unhealthy_for",
     "busy",

@@ -78,9 +78,13 @@ export const cluster: Hints = {
   },
   "services.timeout": "How long the server may take to answer.",
   "services.owner": "A further user of the host who may get the password, such as that of a local proxy.",
+  health: {
+    label: "Health check",
+    hint: "A URL that must answer with a status of 2xx, such as http://{host}:8080/health. A host that fails it leaves service.",
+  },
   unhealthy: {
     label: "Unhealthy hosts",
-    hint: "A health check: PromQL that returns the failing hosts, such as probe_success == 0. They leave service, and scaling replaces them.",
+    hint: "PromQL that returns further failing hosts, such as up == 0. They leave service, and scaling replaces them.",
   },
   unhealthy_for: {
     label: "Unhealthy for",

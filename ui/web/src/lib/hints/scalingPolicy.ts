@@ -103,7 +103,7 @@ export const scalingPolicy: Hints = {
   },
   unhealthy: {
     label: "Unhealthy hosts",
-    hint: "A health check: PromQL that returns the failing hosts, such as probe_success == 0. They are replaced.",
+    hint: "PromQL that returns the hosts to replace. For a URL, use the health check of the cluster instead.",
     isRare: true,
   },
   unhealthy_for: {

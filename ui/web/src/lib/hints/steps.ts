@@ -70,6 +70,7 @@ export const STEPS: Hints = {
   "steps.evidence": { hint: "Only in a trigger.", isRare: true, isFor: ({ evidence }) => evidence === true },
   "steps.target_group": { hint: "Only among the load balancers of a cluster.", isRare: true, isFor: () => false },
   "steps.ec2_profile": { hint: "Only with a target group.", isRare: true, isFor: () => false },
+  "steps.repairs": { hint: "Only for a job that goes host by host.", isRare: true, isFor: () => false },
   "steps.hosts": {
     label: "Rolls back",
     hint: "Only for a job that goes host by host.",
@@ -78,7 +79,7 @@ export const STEPS: Hints = {
   },
   "steps.on_rollback": {
     label: "In a rollback",
-    hint: "If empty, a rollback repeats the steps in the batches, and those on several hosts of the cluster.",
+    hint: "If empty, a rollback repeats the steps in the batches, and those on the whole cluster.",
     options: { repeat: "repeat this step", skip: "skip this step" },
     isRare: true,
     // The form of a release job has an input of its own.
@@ -92,7 +93,7 @@ export const STEPS: Hints = {
   "steps.target": TARGET,
   "steps.target.node": { label: "Host" },
   "steps.target.selector": "",
-  "steps.target.selector.cluster": { label: "In cluster", hint: "If empty, in all clusters." },
+  "steps.target.selector.cluster": { label: "In cluster", hint: "If empty, the run's cluster." },
   "steps.target.selector.labels": { label: "With labels" },
   "steps.target.selector.expand_labels": {
     label: "Replace variables in labels",

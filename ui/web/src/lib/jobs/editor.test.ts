@@ -3,7 +3,7 @@ import type { Schemas } from "../../api/client";
 import { mistakesInSteps, splitByKind, withTarget } from "../schedules/form";
 import { unknownVariables, withReleaseOptions, withTargetInJob } from "./form";
 import type { Job } from "./jobs";
-import { batchSizes, mistakesInPace, paceText, runsOf, stopsAfter, typedFailures } from "./pace";
+import { batchSizes, mistakesInPace, paceOf, paceText, runsOf, stopsAfter, typedFailures, withPace } from "./pace";
 import { askedBy, requestFor, startOf } from "./start";
 import { variablesIn } from "./variables";
 
@@ -74,11 +74,20 @@ it("starts a job again as before, and asks for no value that a result fills", ()
   expect(requestFor(asked, start)).toEqual({ ...started, ...hosts, cluster: "web" });
 });
 
-it("gives a new release its queue, and a rollback unless it has its own", () => {
-  const release = { release: true, overlap: "queue-by-cluster", rollback: "previous" };
-  expect(withReleaseOptions({ release: true, overlap: "queue" })).toEqual(release);
-  expect(withReleaseOptions({ release: true, steps: [{ when: "failed" }] })).not.toHaveProperty("rollback");
-  expect(withReleaseOptions({ ...release, release: false })).not.toHaveProperty("rollback");
+it("leaves the defaults of a new release to the API", () => {
+  expect(withReleaseOptions({ release: true, overlap: "queue" })).toEqual({ release: true });
+  expect(withReleaseOptions({ release: false, rollback: "previous" })).not.toHaveProperty("rollback");
+});
+
+it("shows the pace that a release has by default, and writes what differs from it", () => {
+  const release = { release: true };
+  expect(paceText(release, "web")).toBe("On web, 1 canary first, then 25% at a time, stop after 1 failure.");
+  expect(paceOf({ ...release, batch: "none" })).toMatchObject({ batch: null, drain: false, checks: false });
+  expect(withPace(release, "batch", 2)).toEqual({ ...release, batch: 2, canary: 1 });
+  expect(withPace(release, "canary", undefined)).toEqual({ ...release, batch: "25%" });
+  expect(withPace({ ...release, batch: 2 }, "batch", undefined)).toEqual({ ...release, batch: "none" });
+  expect(withPace(release, "drain", undefined)).toEqual({ ...release, drain: false });
+  expect(withPace({}, "checks", true)).toEqual({ batch: 1, checks: true });
 });
 
 it("shows that a check without a target takes another step out of the batches", () => {

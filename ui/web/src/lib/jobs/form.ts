@@ -32,7 +32,7 @@ export function withTargetInJob(
   return at < 0 || isPaced(job) ? null : { ...job, steps: steps.with(at, { ...steps[at], target: "cluster" }) };
 }
 
-/** A job that has just become a release gets the options that the manual recommends. One that no longer is loses those of releases. */
+/** A job that has just become a release gets the queue of its cluster. One that no longer is loses those of releases. */
 export function withReleaseOptions(job: Value): Value {
   if (!job["release"]) {
     const { rollback: _rollback, after: _after, pin_files: _pins, per_cluster: _own, ...rest } = job;
@@ -40,12 +40,8 @@ export function withReleaseOptions(job: Value): Value {
     const hasChoices = steps.some((step) => step.on_rollback);
     return hasChoices ? { ...rest, steps: steps.map(({ on_rollback: _choice, ...step }) => step) } : rest;
   }
-  const hasOwnRollback = stepsOf(job).some(({ when }) => when === "failed");
-  return {
-    ...job,
-    ...(job["overlap"] !== "skip" && { overlap: "queue-by-cluster" }),
-    ...(!hasOwnRollback && { rollback: "previous" }),
-  };
+  const { overlap, ...rest } = job;
+  return overlap === "queue" ? rest : job;
 }
 
 /** The variables that the script of a step reads, and that neither the job, the step nor an earlier step gives it. */

@@ -5,10 +5,48 @@ import { plural } from "../graphs/value";
 import { type Step, stepsOf } from "../schedules/form";
 import type { Job } from "./jobs";
 
-export type Pace = Partial<Pick<Job, "batch" | "canary" | "max_failures" | "drain" | "stop_on_alert">>;
+export type Pace = Partial<
+  Pick<Job, "batch" | "canary" | "max_failures" | "drain" | "checks" | "stop_on_alert" | "release">
+>;
 type Count = Schemas["HostCount"] | null | undefined;
 
-export function isPaced({ batch, canary }: Pace): boolean {
+/** The pace that a job has, with the defaults of a release. Without batches, `batch` is `null`. */
+export function paceOf(job: Pace): Pace {
+  const isUsual = Boolean(job.release) && (job.batch ?? null) === null;
+  const batch = isUsual ? "25%" : job.batch === "none" ? null : (job.batch ?? null);
+  const canary = isUsual ? (job.canary ?? 1) : job.canary;
+  return {
+    ...job,
+    batch,
+    ...(canary !== undefined && { canary }),
+    drain: job.drain ?? (Boolean(job.release) && batch !== null),
+    checks: job.checks ?? (Boolean(job.release) && (batch ?? canary ?? null) !== null),
+  };
+}
+
+/** The job with another value in one field of its pace. What the form shows of the other fields stays. */
+export function withPace(job: Pace, name: keyof Pace, value: unknown): Record<string, unknown> {
+  const { batch, canary } = paceOf(job);
+  const next: Record<string, unknown> = { ...job };
+  if (job.release && (name === "batch" || name === "canary")) {
+    Object.assign(next, { batch, canary });
+  }
+  const hasDefault = job.release && (name === "drain" || name === "checks");
+  next[name] = hasDefault ? Boolean(value) : value;
+  // These options need batches, so they bring the smallest.
+  if (value === true && !batch) {
+    next["batch"] = 1;
+  }
+  if (job.release && (name === "batch" || name === "canary")) {
+    next["batch"] ??= "none";
+  }
+  return Object.fromEntries(
+    Object.entries(next).filter(([key, own]) => own !== undefined && (own !== null || key === "canary")),
+  );
+}
+
+export function isPaced(job: Pace): boolean {
+  const { batch, canary } = paceOf(job);
   return (batch ?? canary ?? null) !== null;
 }
 
@@ -46,14 +84,15 @@ export function typedFailures(text: string): number | string | undefined {
 }
 
 /** What is wrong with a pace, by JSON pointer. */
-export function mistakesInPace(pace: Pace): Map<string, string> {
+export function mistakesInPace(job: Pace): Map<string, string> {
+  const pace = paceOf(job);
   const found = new Map<string, string>();
   for (const name of ["batch", "max_failures"] as const) {
     if (typeof pace[name] === "string" && !isShare(pace[name])) {
       found.set(`/${name}`, "Enter a number from 1 on, or a share such as 25%.");
     }
   }
-  const hasOptions = pace.stop_on_alert || (pace.max_failures ?? null) !== null;
+  const hasOptions = pace.stop_on_alert || pace.checks || (pace.max_failures ?? null) !== null;
   if (!pace.batch && (pace.drain || (hasOptions && !pace.canary))) {
     found.set("/batch", "These options need a number of hosts at a time.");
   }
@@ -61,7 +100,8 @@ export function mistakesInPace(pace: Pace): Map<string, string> {
 }
 
 /** Such as `On web, 2 at a time, stop after 1 failure.` */
-export function paceText({ batch, canary, max_failures: failures }: Pace, place: string): string {
+export function paceText(job: Pace, place: string): string {
+  const { batch, canary, max_failures: failures } = paceOf(job);
   const first = canary ? `${plural(canary, "canary", "canaries")} first, then ` : "";
   const limit = isShare(failures)
     ? `if more than ${failures} fail`
@@ -70,7 +110,8 @@ export function paceText({ batch, canary, max_failures: failures }: Pace, place:
 }
 
 /** The sizes of the batches of so many hosts. */
-export function batchSizes({ batch, canary, drain }: Pace, total: number): number[] {
+export function batchSizes(job: Pace, total: number): number[] {
+  const { batch, canary, drain } = paceOf(job);
   const share = isShare(batch) ? Math.floor((total * Number.parseInt(batch, 10)) / 100) : total;
   const size = Math.max(1, typeof batch === "number" ? batch : share);
   const sizes: number[] = [];

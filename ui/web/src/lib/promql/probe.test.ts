@@ -27,5 +27,5 @@ it("uses a stored probe only if it reads the same URL on the cluster", () => {
 });
 
 it("selects a probe by its counter, so that no URL gets into the query", () => {
-  expect(probeCondition("web.1_answers", 0)).toBe('probe_success{job="web.1_answers"} == 0');
+  expect(probeCondition("web.1_answers")).toBe('probe_success{job="web.1_answers"} == 1');
 });

@@ -36,7 +36,7 @@ export function probeFor(url: string, cluster: string, counters: readonly Schema
   return { counter: { name, type: "scrape", probe: true, url, via, clusters: [cluster] }, isStored: Boolean(stored) };
 }
 
-/** PromQL for the hosts on which the probe of this counter succeeds (1), or fails (0). */
-export function probeCondition(counter: string, success: 0 | 1): string {
-  return `${selector("probe_success", [matcher("job", [counter])])} == ${success}`;
+/** PromQL for the hosts on which the probe of this counter succeeds. */
+export function probeCondition(counter: string): string {
+  return `${selector("probe_success", [matcher("job", [counter])])} == 1`;
 }

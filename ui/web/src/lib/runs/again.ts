@@ -37,6 +37,12 @@ export function repeatsOf(run: Run, tasks: readonly Schemas["Task"][], job: Sche
   ].filter((way) => way !== false);
 }
 
+/** Says that a run was repeated already, so that nobody does its work twice. `null` if it was not. */
+export function retryText({ last_retry: retry }: Run): string | null {
+  const how = { running: "is running", succeeded: "succeeded", failed: "failed", cancelled: "was cancelled" };
+  return retry ? `It was retried in run ${retry.id}, which ${how[retry.state]}.` : null;
+}
+
 /** Whether an action has been changed since a run was created. */
 function isOutdated({ created }: Run, { updated = "" }: { updated?: string }): boolean {
   return Date.parse(updated) > Date.parse(created);

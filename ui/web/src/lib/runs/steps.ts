@@ -93,6 +93,7 @@ export function optionsOf(step: Schemas["Step"]): string[] {
     step.runs && STEP_RUNS[step.runs],
     step.result && `its output becomes ${step.secret ? "the secret " : ""}$${step.result}`,
     whenText(step.when),
+    step.repairs && "repairs its host",
     step.hosts === "changed" && "on all hosts that the run has changed",
     step.approve && `needs the approval of an ${step.approve_role ?? "operator"}`,
     step.timeout && `timeout ${spanText(parseSpan(step.timeout) ?? 0)}`,

@@ -34,7 +34,7 @@ export const FIELDS_OF: Record<StepKind, readonly string[]> = {
   action: ["action", "with", "result", "secret"],
 };
 
-export const NOT_OF_EVIDENCE = /^(when$|hosts$|approve|retry$|on_failure$)/;
+export const NOT_OF_EVIDENCE = /^(when$|hosts$|repairs$|approve|retry$|on_failure$)/;
 
 /** The step with which each kind begins. */
 export const NEW_STEP: Record<StepKind, Step> = {
@@ -79,6 +79,14 @@ export function needsCluster({ target }: Step): boolean {
 /** Whether only a start of its job can tell the hosts of a target. */
 export function hasVariables(target: Step["target"]): boolean {
   return /\$[{\w]/.test(JSON.stringify(target ?? ""));
+}
+
+/** Whether a selector stays in the cluster of its run, because it names neither a cluster, nor each host, nor all clusters. */
+export function isConfined(target: Step["target"]): boolean {
+  const { cluster, nodes = [] } = (target ?? {}) as { cluster?: string; nodes?: string[] };
+  const names = [nodes].flat().filter((name) => !String(name).startsWith("!"));
+  const isExplicit = names.some((name) => /^\*($|\/)/.test(name)) || (names.length > 0 && !/[*?]/.test(names.join()));
+  return !cluster && !isExplicit;
 }
 
 /** The steps of a draft. One that was typed as YAML may have anything in their place. */

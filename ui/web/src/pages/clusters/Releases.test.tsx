@@ -62,7 +62,7 @@ it("shows outcomes, and no release with one in green", () => {
   const { text, html } = rendered(<Releases name="web" />, [[releases("web"), entries]]);
   expect(text).toContain("3 wanted succeeded; the version is unconfirmed on web03 ship");
   expect(text).toContain("2 failed, rolled back ship");
-  expect(text).toContain("a rollback uses the present version: file app");
+  expect(text).toContain("a rollback works only until this changes: file app");
   expect(html).not.toContain("tone-ok");
 });
 

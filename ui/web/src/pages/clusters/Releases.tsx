@@ -118,7 +118,7 @@ function Values({ entry }: { entry: Entry }) {
       )}
       {unrecorded.length > 0 && (
         <p className="quiet small">
-          <Words text={`Not recorded, so a rollback uses the present version: ${unrecorded.join(", ")}.`} />
+          <Words text={`Not recorded, so a rollback works only until this changes: ${unrecorded.join(", ")}.`} />
         </p>
       )}
       {missing.length > 0 && (

@@ -89,7 +89,12 @@ function JobForm({ edited, form }: FormProps) {
             />
           </div>
         </Fold>
-        <MoreOptions title="Labels" fields={fields.filter(({ name }) => !OWN.includes(name))} path={[]} state={state} />
+        <MoreOptions
+          title="Options of checks, and labels"
+          fields={fields.filter(({ name }) => !OWN.includes(name))}
+          path={[]}
+          state={state}
+        />
       </ObjectForm>
       <Aside job={state.value} name={saved?.name}>
         {saved && !form.edit.isDirty && <RunJob job={saved as unknown as Job} />}

@@ -103,10 +103,11 @@ function Scripts({ job }: { job: Job }) {
         <p>
           <strong>{paceText(job, hosts === "cluster" ? cluster : targetText(hosts, cluster))}</strong>
           {job.drain && " Hosts are out of service meanwhile."}
+          {job.checks && " Each changed host must work as well as before."}
           {job.stop_on_alert && " An alert on a changed host stops it."}
         </p>
       )}
-      {job.rollback && <p>If it fails, the changed hosts go back to the previous release.</p>}
+      {job.rollback === "previous" && <p>If it fails, the changed hosts go back to the previous release.</p>}
       {job.steps.map((step, at) => {
         const action = actions.find(({ name }) => name === step.action);
         const code = action ? definitionOf(action).script : step.script ? textOf(step.script) : step.verify;

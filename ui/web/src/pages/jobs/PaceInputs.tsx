@@ -2,31 +2,41 @@ import { Checkbox, Select, TextInput } from "@mantine/core";
 import type { FormState } from "../../components/form/field";
 import { useNames } from "../../components/hooks/useNames";
 import { Words } from "../../components/parts";
+import { HealthOfCluster } from "../../components/promql/UrlCheck";
 import type { Job } from "../../lib/jobs/jobs";
-import { isPaced, isShare, mistakesInPace, stopsAfter, typedCount, typedFailures } from "../../lib/jobs/pace";
+import {
+  isPaced,
+  isShare,
+  mistakesInPace,
+  type Pace,
+  paceOf,
+  stopsAfter,
+  typedCount,
+  typedFailures,
+  withPace,
+} from "../../lib/jobs/pace";
 import { setAt } from "../schedules/form/inputs";
 
-export const PACE_FIELDS = ["cluster", "batch", "canary", "max_failures", "drain", "stop_on_alert"];
+export const PACE_FIELDS = ["cluster", "batch", "canary", "max_failures", "drain", "checks", "stop_on_alert"];
 
 /** The sentence that says where a job runs and how fast, with its options. */
 export function PaceInputs({ state }: { state: FormState }) {
   const job: Partial<Job> = state.value;
-  const { cluster, batch, canary, max_failures: failures } = job;
+  const { cluster } = job;
+  const pace = paceOf(job);
+  const { batch, canary, max_failures: failures } = pace;
   const clusters = useNames("cluster");
   const errors = new Map([...state.errors, ...mistakesInPace(job)]);
-  const count = (name: string, typed: (text: string) => unknown) => ({
+  const count = (name: keyof Pace, typed: (text: string) => unknown) => ({
     w: 64,
     autoComplete: "off",
     error: errors.has(`/${name}`),
-    onChange: (event: { currentTarget: HTMLInputElement }) => setAt(state, [name], typed(event.currentTarget.value)),
+    onChange: (event: { currentTarget: HTMLInputElement }) =>
+      state.onChange(withPace(job, name, typed(event.currentTarget.value))),
   });
-  // These options need batches, so they bring the smallest.
-  const option = (name: "drain" | "stop_on_alert" | "canary", on: unknown = true) => ({
-    checked: Boolean(job[name]),
-    onChange: () => {
-      const { [name]: was, ...rest } = state.value;
-      state.onChange(was ? rest : { ...rest, [name]: on, ...(name !== "canary" && !batch && { batch: 1 }) });
-    },
+  const option = (name: keyof Pace, on: unknown = true) => ({
+    checked: Boolean(pace[name]),
+    onChange: () => state.onChange(withPace(job, name, pace[name] ? undefined : on)),
   });
   const hasLimit = isPaced(job) || (failures ?? null) !== null;
   return (
@@ -84,9 +94,11 @@ export function PaceInputs({ state }: { state: FormState }) {
       </div>
       <div className="row wide">
         <Checkbox label="Take hosts out of service meanwhile" {...option("drain")} />
+        <Checkbox label="Check each changed host" {...option("checks")} />
         <Checkbox label="Canary first" {...option("canary", 1)} />
         <Checkbox label="Stop if an alert begins on a changed host" {...option("stop_on_alert")} />
       </div>
+      {pace.checks && <HealthOfCluster cluster={cluster} />}
       {PACE_FIELDS.filter((name) => errors.has(`/${name}`)).map((name) => (
         <p key={name} className="field-error small">
           <Words text={errors.get(`/${name}`) ?? ""} />

@@ -17,6 +17,7 @@ import {
   REPEAT,
   type Repeat,
   repeatsOf,
+  retryText,
   riskTexts,
   unfinishedHosts,
 } from "../../../lib/runs/again";
@@ -52,10 +53,10 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
     again.reset();
   };
   const wanted = filledForm(run);
-  const lost = lostText(tasks ?? []);
+  const warning = [retryText(run), lostText(tasks ?? [])].filter(Boolean).join(" ") || null;
   const verbs = repeatsOf(run, tasks ?? [], job);
   const open = (verb: Repeat) =>
-    verb === REPEAT.edited && wanted ? void navigate("/run", { state: { wanted, warning: lost } }) : setAsked(verb);
+    verb === REPEAT.edited && wanted ? void navigate("/run", { state: { wanted, warning } }) : setAsked(verb);
   const isFailedOnly = asked === REPEAT.failed;
   const needsForm = asked === REPEAT.edited || asked === REPEAT.startOnFailed;
   const only = asked === REPEAT.startOnFailed ? unfinishedHosts(run, tasks ?? []) : [];
@@ -80,7 +81,7 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
       <Modal opened={asked !== null} onClose={close} title={asked} size="lg" closeOnClickOutside={false}>
         {needsForm && job ? (
           <div className="stack">
-            <Caution>{lost}</Caution>
+            <Caution>{warning}</Caution>
             <p className="quiet">
               This starts the job with{" "}
               <Link className="link" to={jobPath(job.name)}>
@@ -95,7 +96,7 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
             <Question
               plan={retryPlan(run.id, isFailedOnly)}
               notes={notes}
-              warning={lost}
+              warning={warning}
               names={typedSecrets(run)}
               error={again.error}
               isBusy={again.isPending}

@@ -7,6 +7,7 @@ import { searchOf } from "../../../lib/graphs/range";
 import { choicesOf, startedWith } from "../../../lib/jobs/jobs";
 import { sourceText } from "../../../lib/jobs/releases";
 import { jobPath, projectPath, scalingPath, schedulePath } from "../../../lib/navigation/paths";
+import { retryText } from "../../../lib/runs/again";
 import { causeText, evidenceText, firingRange, placeText, reasonText } from "../../../lib/runs/runs";
 import { isMessage, titleOf } from "../../../lib/triggers/messages";
 import type { Run } from "../Runs";
@@ -50,6 +51,13 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
         </span>
       </p>
       <Result run={run} />
+      {run.last_retry && (
+        <p>
+          <Link className="link" to={`/runs/${run.last_retry.id}`}>
+            {retryText(run)}
+          </Link>
+        </p>
+      )}
       {reason && !isWaitReason && (
         <p className="anywhere">
           <Words text={reason} />

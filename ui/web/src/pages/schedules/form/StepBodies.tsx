@@ -8,10 +8,11 @@ import { NameField } from "../../../components/form/NameField";
 import { SpanField } from "../../../components/form/SpanField";
 import { Icon } from "../../../components/Icon";
 import { PromqlInput } from "../../../components/promql/PromqlInput";
-import { UrlCheck } from "../../../components/promql/UrlCheck";
+import { SetHealth, WriteProbe } from "../../../components/promql/UrlCheck";
 import { Definition } from "../../../components/runs/Definition";
 import { ownParameters, unknownVariables } from "../../../lib/jobs/form";
-import { choosesHosts, parametersOf, type Step, type StepKind } from "../../../lib/schedules/form";
+import { withPace } from "../../../lib/jobs/pace";
+import { choosesHosts, parametersOf, type Step, type StepKind, stepsOf } from "../../../lib/schedules/form";
 import { errorAt, type Parts, setAt } from "./inputs";
 import type { Owner } from "./Target";
 import { Value, ValueInJob } from "./Values";
@@ -99,17 +100,18 @@ function Offers({ at, actions, state, isJob }: StepProps) {
   ));
 }
 
-const NO_LONGER_STRICT = (
-  <p className="notice small">
-    This also turns off “Fail at the first bad reading”, because a server needs some time to answer after a restart. You
-    can turn it on again.
-  </p>
-);
-
-function Check({ step, path, state }: StepProps) {
-  const { strict: isStrict, requests: _requests, ...patient } = step;
-  const toggleStrict = () => setAt(state, path, isStrict ? patient : { ...step, strict: true });
-  const checkUrl = (verify: string) => setAt(state, path, { ...patient, verify });
+function Check({ step, at, path, state, isJob }: StepProps) {
+  const { strict: _strict, requests: _requests, ...plain } = step;
+  const isRelease = Boolean(state.value["release"]);
+  const isStrict = step.strict ?? (isRelease || Boolean(step.requests));
+  const toggleStrict = () =>
+    setAt(state, path, isStrict ? { ...plain, ...(isRelease && { strict: false }) } : { ...step, strict: true });
+  // A job checks the health of each changed host by itself, so it needs no step for that.
+  const checkHosts = () =>
+    state.onChange({
+      ...withPace(state.value, "checks", true),
+      steps: stepsOf(state.value).filter((_, index) => index !== at || step.verify),
+    });
   return (
     <>
       <Input.Wrapper error={errorAt(state, [...path, "verify"])}>
@@ -118,7 +120,11 @@ function Check({ step, path, state }: StepProps) {
           value={String(step.verify ?? "")}
           onChange={(text) => setAt(state, [...path, "verify"], text)}
         />
-        <UrlCheck cluster={state.value["cluster"]} success={1} note={isStrict && NO_LONGER_STRICT} onWrite={checkUrl} />
+        {isJob ? (
+          <SetHealth cluster={state.value["cluster"]} onDone={checkHosts} />
+        ) : (
+          <WriteProbe cluster={state.value["cluster"]} onWrite={(verify) => setAt(state, path, { ...plain, verify })} />
+        )}
       </Input.Wrapper>
       <div className="step-options">
         <SpanField
@@ -136,11 +142,11 @@ function Check({ step, path, state }: StepProps) {
       <Checkbox
         label="Fail at the first bad reading"
         description="Only what happens after the step has begun counts."
-        checked={Boolean(step.strict)}
+        checked={isStrict}
         error={errorAt(state, [...path, "strict"])}
         onChange={toggleStrict}
       />
-      {(step.strict || step.requests) && (
+      {(isStrict || step.requests) && (
         <Input.Wrapper
           label="Enough requests"
           description="Such as sum(increase(http_requests_total[5m])) >= 20. If empty, an idle host can pass."

@@ -39,6 +39,7 @@ const OWN = [
   "runs",
   "when",
   "hosts",
+  "repairs",
   "on_rollback",
   "approve",
   "evidence",
@@ -160,9 +161,9 @@ function OnRollback({ step, fields, path, state }: StepProps) {
       label="In a rollback"
       title={field?.description}
       clearable
-      clearButtonProps={{ "aria-label": "Let its hosts decide" }}
+      clearButtonProps={{ "aria-label": "Use the default" }}
       data={optionsFor(field)}
-      placeholder="its hosts decide"
+      placeholder="if it runs in the batches"
       value={step.on_rollback ?? null}
       error={errorAt(state, [...path, "on_rollback"])}
       onChange={(choice) => setAt(state, [...path, "on_rollback"], choice ?? undefined)}
@@ -174,31 +175,43 @@ function optionsFor(field: Field | undefined) {
   return field?.type === "choice" ? field.options.map((value) => ({ value, label: optionText(field, value) })) : [];
 }
 
-/** After which results a step runs, and how far a rollback reaches. */
+const REPAIRS = [
+  { value: "nothing", label: "nothing: its host stays out" },
+  { value: "batch", label: "the failed batch" },
+  { value: "changed", label: "all changed hosts" },
+];
+
+/** After which results a step runs, and which hosts it repairs. */
 function When({ step, fields, path, state, isJob }: StepProps) {
-  const select = (name: "when" | "hosts", label: string, usual: string) => {
-    const options = optionsFor(fields.find((one) => one.name === name));
-    const choose = (value: string | null) => {
-      // Only a rollback has `hosts`.
-      const { hosts: _hosts, [name]: _was, ...rest } = step;
-      setAt(state, path, value === usual ? rest : { ...rest, [name]: value });
-    };
-    return (
-      <Select
-        label={label}
-        allowDeselect={false}
-        data={options}
-        value={step[name] ?? usual}
-        error={errorAt(state, [...path, name])}
-        onChange={choose}
-      />
-    );
-  };
-  const isRollback = isJob && step.when === "failed" && isPaced(state.value);
+  const { hosts, repairs, ...plain } = step;
+  const { when, ...usual } = plain;
+  const mayRepair = isJob && (when === "failed" || when === "cancelled") && isPaced(state.value);
   return (
     <>
-      {select("when", "Runs if", "succeeded")}
-      {(isRollback || step.hosts) && select("hosts", "Rolls back", "batch")}
+      <Select
+        label="Runs if"
+        allowDeselect={false}
+        data={optionsFor(fields.find(({ name }) => name === "when"))}
+        value={when ?? "succeeded"}
+        error={errorAt(state, [...path, "when"])}
+        onChange={(next) => setAt(state, path, next === "succeeded" ? usual : { ...usual, when: next })}
+      />
+      {(mayRepair || hosts || repairs) && (
+        <Select
+          label="Repairs"
+          allowDeselect={false}
+          data={REPAIRS.filter(({ value }) => value !== "changed" || when === "failed")}
+          value={hosts ?? (repairs ? "batch" : "nothing")}
+          error={errorAt(state, [...path, "hosts"]) ?? errorAt(state, [...path, "repairs"])}
+          onChange={(next) =>
+            setAt(state, path, {
+              ...plain,
+              ...(next === "batch" && { repairs: true }),
+              ...(next === "changed" && { hosts: next }),
+            })
+          }
+        />
+      )}
     </>
   );
 }

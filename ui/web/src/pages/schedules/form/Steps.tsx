@@ -5,6 +5,7 @@ import { objects } from "../../../api/queries";
 import { Icon } from "../../../components/Icon";
 import { FieldError } from "../../../components/parts";
 import { withTargetInJob } from "../../../lib/jobs/form";
+import { isPaced } from "../../../lib/jobs/pace";
 import { asEvidence, NEW_STEP, NEW_STEP_OF_JOB, type Step, stepsOf, withTarget } from "../../../lib/schedules/form";
 import { errorAt, type Parts, setAt } from "./inputs";
 import { ShippedFold } from "./ShippedFold";
@@ -16,12 +17,14 @@ const STEPS_MAX = 64;
 /** The steps that the buttons add. A job that goes back to its previous release needs no rollback step. */
 function offeredSteps(owner: Owner, value: Record<string, unknown>): [string, Step][] {
   const { script, verify, reboot, action } = owner.isJob ? NEW_STEP_OF_JOB : NEW_STEP;
+  const goesBack = value["release"] && value["rollback"] !== "none";
+  const repairs = owner.isJob && isPaced(value);
   return Object.entries<Step>({
     "a script": script,
     "a check": verify,
     "a reboot": reboot,
     "a saved action": action,
-    ...(!value["rollback"] && { "a rollback": { ...script, when: "failed" } }),
+    ...(!goesBack && { "a rollback": { ...script, when: "failed", ...(repairs && { repairs }) } }),
   });
 }
 

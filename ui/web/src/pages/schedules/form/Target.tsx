@@ -14,6 +14,7 @@ import {
   choiceOf,
   choosesHosts,
   hasVariables,
+  isConfined,
   needsCluster,
   needsHost,
   type Step,
@@ -134,9 +135,8 @@ export function Reach({
   type: string | undefined;
 }) {
   const isSelector = typeof target === "object" && choiceOf(target) !== "host";
-  const parts = Object.entries((target === "cluster" ? { cluster } : isSelector && target) || {}).filter(
-    ([, value]) => value,
-  );
+  const own = isSelector && isConfined(target) ? { ...target, cluster } : isSelector && target;
+  const parts = Object.entries((target === "cluster" ? { cluster } : own) || {}).filter(([, value]) => value);
   const selector = Object.fromEntries(parts.map(([name, value]) => [name, String(value)]));
   const text = JSON.stringify(selector);
   const isSettled = useSettled(text) === text;

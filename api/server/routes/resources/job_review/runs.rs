@@ -1,21 +1,12 @@
 //! The warnings that a run or its start shows.
 
 use rscaler_command::StartJob;
-use rscaler_model::{
-    ActionKind, Argument, Cause, Job, Name, ReleaseConflict, Run, RunId, RunState, SourceKind, StepPart,
-    StepState, When, measures,
-};
+use rscaler_model::{Name, ReleaseConflict, Run, RunId, RunState, SourceKind, StepPart, StepState, When};
 use rscaler_state::{State, StepPreview, job_queue, releases};
 
 pub(crate) fn of_run(state: &State, run: &Run) -> Vec<String> {
-    let Some(job) = &run.job else { return super::automatic::of_run_without_job(state, run) };
-    let mut warnings = Vec::new();
-    // Skip these warnings for runs of people, who saw them at the start, and for scaling runs, in which a host that catches up runs only
-    // some of the steps.
-    if !matches!(run.cause, Cause::Person(_) | Cause::Scaling { .. }) {
-        warnings = super::placement::of_steps(state, run).unwrap_or_default();
-    }
-    warnings.extend(of_conflicts(&job.name, &run.conflicts));
+    let Some(job) = &run.job else { return Vec::new() };
+    let mut warnings = of_conflicts(&job.name, &run.conflicts);
     warnings.extend(skipped_rollback(state, run));
     let is_rollback = job.choices.source.as_ref().is_some_and(|source| source.kind != SourceKind::Promotion);
     let cluster = run.scope.cluster.as_ref().filter(|cluster| {
@@ -33,36 +24,32 @@ pub(crate) fn failing_balancer(state: &State, cluster: &Name) -> Option<String> 
     ))
 }
 
-/// The warnings for what a start would be given: files that are too large to record, and text where a `verify` needs a number.
-pub(super) fn of_inputs(state: &State, job: &Job, start: &StartJob, steps: &[StepPreview]) -> Vec<String> {
+/// The warnings for the start of a job that would have these steps.
+pub(crate) fn of_start(state: &State, start: &StartJob, steps: &[StepPreview]) -> Vec<String> {
+    let Some(job) = state.job(&start.job) else { return Vec::new() };
     let mut warnings = Vec::new();
+    // A start for a single host has that host in its scope. This narrows the run, unless a step needs the host.
+    let narrows = start.choices.narrows() || start.scope.node.is_some();
+    for (position, preview) in steps.iter().enumerate() {
+        if preview.is_skipped && narrows && !start.choices.skips(&preview.action) {
+            let what = preview.action.summary();
+            warnings.push(super::in_step(
+                position,
+                &format!("`{what}` is skipped, because the start leaves out all hosts of its target"),
+            ));
+        }
+    }
     let is_rollback =
         start.choices.source.as_ref().is_some_and(|source| source.kind != SourceKind::Promotion);
     if job.is_release && !job.pins_files && !is_rollback {
         for (kind, name) in releases::too_large_to_record(state, steps) {
             warnings.push(format!(
-                "the release is too large to record {kind} `{name}`, so a rollback to it would get that {kind} as it is then"
+                "the release is too large to record {kind} `{name}`, so new hosts and rollbacks can get it only until that {kind} changes"
             ));
         }
     }
-    for (position, preview) in steps.iter().enumerate() {
-        let ActionKind::Verify(verify) = &preview.action.kind else { continue };
-        let error = verify.expressions().find_map(|text| {
-            measures::with_numbers(&measures::in_condition(text), |name| text_value(preview, name)).err()
-        });
-        warnings.extend(super::in_step(
-            position,
-            Vec::from_iter(error.map(|why| format!("`verify` will fail: {why}"))),
-        ));
-    }
+    warnings.extend(of_conflicts(&start.job, &job_queue::open_runs(state, start).conflicts));
     warnings
-}
-
-fn text_value(preview: &StepPreview, name: &str) -> Option<String> {
-    match preview.step.with.get(name)? {
-        Argument::Text(text) => Some(text.clone()),
-        Argument::Hidden(_) | Argument::Erased => None,
-    }
 }
 
 pub(crate) fn of_retry(state: &State, id: RunId) -> Vec<String> {
@@ -70,12 +57,10 @@ pub(crate) fn of_retry(state: &State, id: RunId) -> Vec<String> {
     of_conflicts(&job.name, &job_queue::conflicts_of(state, run))
 }
 
-pub(super) fn of_conflicts(job: &Name, conflicts: &[ReleaseConflict]) -> Vec<String> {
+fn of_conflicts(job: &Name, conflicts: &[ReleaseConflict]) -> Vec<String> {
     let warnings = conflicts.iter().map(|conflict| match conflict {
-        ReleaseConflict::Overlap(run, other) => format!(
-            "run {run} of job `{other}` releases to the cluster at the same time, and may overwrite this release on some hosts: \
-             cancel it, or give the jobs `overlap: queue-by-cluster`"
-        ),
+        // Only peers of an earlier release let this happen.
+        ReleaseConflict::Overlap(run, other) => format!("run {run} of job `{other}` has released to the cluster at the same time"),
         ReleaseConflict::Order(other) => format!(
             "after this run, new hosts of the cluster get the release of job `{other}` before that of `{job}`: \
              that is right if both install the same application, but if job `{other}` builds on it, give that job `after: {job}`"

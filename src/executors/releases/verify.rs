@@ -14,8 +14,8 @@ use rscaler_types::Span;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::variables::Variables;
-use super::{Executor, Work, ending, failed_ending};
+use crate::variables::Variables;
+use crate::{Executor, Work, ending, failed_ending};
 
 const PAUSE: Duration = Duration::from_secs(1);
 /// The step checks more often at first, because a bad version keeps serving until a strict step has its first verdict.
@@ -24,7 +24,7 @@ const SHORT_PAUSES_FOR: Duration = Duration::from_secs(30);
 /// While the step waits, it reports its current reason at this interval.
 const NOTE_EVERY: Duration = Duration::from_secs(15);
 
-pub(super) struct VerifyExecutor {
+pub(crate) struct VerifyExecutor {
     handle: Handle,
     /// Allows one evaluation at a time, so that a large batch uses only one core of this peer.
     evaluations: Semaphore,
@@ -76,7 +76,7 @@ impl Executor<VerifyAction> for VerifyExecutor {
 }
 
 impl VerifyExecutor {
-    pub(super) fn new(handle: Handle) -> VerifyExecutor {
+    pub(crate) fn new(handle: Handle) -> VerifyExecutor {
         VerifyExecutor { handle, evaluations: Semaphore::new(1) }
     }
 
@@ -123,7 +123,7 @@ impl VerifyExecutor {
     /// Updates `status` until the step has passed or failed, or until the time left is too short for `for`.
     async fn watch(&self, verify: &VerifyAction, node: &Name, work: &Work, status: &mut Status) {
         let began = Instant::now();
-        let mut clock = LogClock { logged: self.handle.read(|state| state.clock().wall), seen_at: began };
+        let mut clock = LogClock::new(&self.handle);
         let mut verification = Verification::new(verify.clone(), node.clone(), clock.logged);
         let mut noted: Option<Instant> = None;
         loop {
@@ -170,13 +170,17 @@ impl VerifyExecutor {
 }
 
 /// Extrapolates the log's time, which advances only with its entries. It is used because this peer's own clock may be wrong.
-struct LogClock {
+pub(super) struct LogClock {
     logged: Timestamp,
     seen_at: Instant,
 }
 
 impl LogClock {
-    fn now(&mut self, handle: &Handle) -> Timestamp {
+    pub(super) fn new(handle: &Handle) -> LogClock {
+        LogClock { logged: handle.read(|state| state.clock().wall), seen_at: Instant::now() }
+    }
+
+    pub(super) fn now(&mut self, handle: &Handle) -> Timestamp {
         let logged = handle.read(|state| state.clock().wall);
         if logged > self.logged + self.seen_at.elapsed() {
             *self = LogClock { logged, seen_at: Instant::now() };

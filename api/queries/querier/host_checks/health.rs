@@ -1,0 +1,91 @@
+//! Evaluates the health check of a cluster for one host.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rscaler_handle::Handle;
+use rscaler_model::{DataStatus, Name, Timestamp};
+use rscaler_promql::{Options, Query, Value};
+
+use crate::Querier;
+use crate::measured::{FreshnessQuery, FreshnessRule, LOG_LAG};
+use crate::results::locate;
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// What the health check says about a host.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct HealthReading {
+    /// Why the host has not passed, if it has not.
+    pub error: Option<String>,
+    /// The counters that the health check reads on the host.
+    pub counters: BTreeSet<Name>,
+}
+
+/// Evaluates the health check at `at`, from the samples after `since`. Returns `None` if the host's cluster has none. This call blocks.
+pub fn evaluate(handle: &Handle, host: &Name, since: Timestamp, at: Timestamp) -> Option<HealthReading> {
+    let (cluster, expression) = handle.read(|state| {
+        let cluster = &state.node(host)?.cluster;
+        let expression = state.service_of(cluster).unhealthy.filter(|_| state.acts_on_health(cluster))?;
+        Some((cluster.clone(), expression.to_string()))
+    })?;
+    let mut counters = BTreeSet::new();
+    let judged = judge(handle, (&cluster, host), &expression, (since, at), &mut counters);
+    let failure = handle.read(|state| {
+        let node = state.node(host)?;
+        // The probe of `health` may have no series yet.
+        counters.extend(
+            state
+                .counters_of(&cluster)
+                .filter(|(_, counter)| counter.is_derived())
+                .map(|(name, _)| name.clone()),
+        );
+        counters.retain(|name| state.counter(name).is_some_and(|counter| counter.is_read_on(node)));
+        counters.iter().find_map(|counter| super::failure(state, host, counter))
+    });
+    let error = match judged {
+        Ok(Verdict::Passed) => None,
+        Ok(Verdict::Failed) => Some(failure.unwrap_or_else(|| format!("`{expression}` returns the host"))),
+        Ok(Verdict::NotRead) => Some(failure.unwrap_or_else(|| crate::verification::NO_READING.to_string())),
+        Err(error) => Some(error.to_string()),
+    };
+    Some(HealthReading { error, counters })
+}
+
+enum Verdict {
+    Passed,
+    Failed,
+    NotRead,
+}
+
+fn judge(
+    handle: &Handle,
+    (cluster, host): (&Name, &Name),
+    expression: &str,
+    (since, at): (Timestamp, Timestamp),
+    counters: &mut BTreeSet<Name>,
+) -> Result<Verdict, Box<dyn std::error::Error>> {
+    let querier =
+        Querier::new(handle.clone(), Instant::now() + TIMEOUT, Arc::default(), |_, _| true).within(cluster);
+    let query = Query::parse(expression)?;
+    let inputs = query.inputs();
+    let wanted =
+        FreshnessQuery { cluster, at, nodes: &BTreeSet::from([host.clone()]), rule: FreshnessRule::Reading };
+    *counters = querier.counters_behind(&inputs, &wanted)?;
+    // The freshness comes first, so that a reading that arrives meanwhile does not count without being evaluated.
+    let status = querier.freshness(&inputs, &wanted)?.of_nodes.remove(host);
+    // The errors of the previous version must not count.
+    let options = Options { ranges_after_ms: Some(since.0), ..querier.options() };
+    if let Value::Vector(_, failing) = query.instant(&querier, at.0, &options)?.value
+        && handle.read(|state| {
+            failing
+                .iter()
+                .any(|(labels, _)| locate(state, labels, |own| own == cluster).0.as_ref() == Some(host))
+        })
+    {
+        return Ok(Verdict::Failed);
+    }
+    let is_read = status.and_then(DataStatus::measured).is_some_and(|read| read + LOG_LAG > since);
+    Ok(if is_read { Verdict::Passed } else { Verdict::NotRead })
+}

@@ -1,0 +1,5 @@
+//! The executors' part in releases: they [`verify`] and [`check`] changed hosts, and make sure that a run has its [`inputs`].
+
+pub(crate) mod check;
+pub(crate) mod inputs;
+pub(crate) mod verify;
