@@ -5,7 +5,7 @@
 
 use rscaler_command::StartJob;
 use rscaler_model::{Argument, Arguments, JobChoices, Kind, Name, Place, Run, matches_any};
-use rscaler_state::release_reuse::{self, JobEdit, values_of, work_of};
+use rscaler_state::release_reuse::{self, JobEdit, work_of};
 use rscaler_state::{State, StepPreview, releases};
 use rscaler_types::{Problem, ResourceRef};
 
@@ -121,7 +121,7 @@ fn edit_of_actions(state: &State, run: &Run) -> Option<JobEdit> {
         {
             return Some(edited);
         }
-        let values = values_of(earlier, &step.with);
+        let values = earlier.values(&step.with);
         for parameter in &present.parameters {
             if let Some(Argument::Text(value)) = values.get(&parameter.name)
                 && let Err(why) = parameter.accept(value)

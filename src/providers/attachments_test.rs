@@ -201,7 +201,7 @@ async fn an_instance_is_a_host_only_while_it_is_outside_the_warm_pool() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_check_says_that_nothing_records_the_keys_of_followed_instances() {
+async fn the_check_says_what_records_the_keys_of_followed_instances() {
     let site = Site::start().await;
     let Spec::SshProfile(mut ssh_profile) = rscaler_state::testing::profile(None) else { unreachable!() };
     ssh_profile.host_key = HostKeyPolicy::Strict;
@@ -210,7 +210,7 @@ async fn the_check_says_that_nothing_records_the_keys_of_followed_instances() {
     site.follow_group(Some(name("strict"))).await;
     let findings = site.providers().check(&name("aws")).await.unwrap();
     let finding = findings.iter().find(|finding| finding.what == "host keys of cluster web").unwrap();
-    assert!(finding.detail.contains("`host_key: accept-new`"), "{finding:?}");
+    assert!(finding.detail.contains("on the console"), "{finding:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

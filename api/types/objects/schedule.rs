@@ -94,10 +94,12 @@ impl Document for Schedule {
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
         let times = ScheduleTimes { cron: self.cron, time_zone: self.time_zone, every: self.every }.convert();
-        let (times, steps) = match (times, Step::convert_all(self.steps)) {
+        let (times, mut steps) = match (times, Step::convert_all(self.steps)) {
             (Ok((times, _)), Ok(steps)) => (times, steps),
             (times, steps) => return Err(times.err().into_iter().chain(steps.err()).flatten().collect()),
         };
+        // Without a cluster, a selector means what it has always meant.
+        steps.iter_mut().for_each(|step| step.options.is_confined &= self.cluster.is_some());
         Ok(Fields::Ready(Spec::Schedule(Box::new(rscaler_model::Schedule {
             times,
             cluster: self.cluster,

@@ -91,6 +91,17 @@ pub enum ReleaseConflict {
 }
 
 impl Run {
+    /// The first step of its batches that still needs an approval, unless the rollout has stopped. A release needs that even if its
+    /// cluster has no hosts, because new ones will get it.
+    pub fn unapproved_batch_step(&self) -> Option<u32> {
+        self.rollout.as_ref().filter(|rollout| rollout.stop.is_none() && rollout.batches == 0)?;
+        let (index, _) = (0..).zip(&self.steps).find(|(_, step)| {
+            let is_open = step.approval.as_ref().is_some_and(|approval| approval.decision.is_none());
+            is_open && step.part == crate::StepPart::Batch && step.when.is_forward()
+        })?;
+        Some(index)
+    }
+
     /// A run that has begun at `created`, and has no steps yet.
     pub fn new(id: RunId, cause: Cause, scope: Scope, created: Timestamp) -> Run {
         Run {

@@ -259,7 +259,7 @@ fn a_release_that_has_failed_on_a_host_counts_only_if_that_is_dead() {
 }
 
 #[test]
-fn a_release_with_pinned_files_keeps_them_when_they_are_edited() {
+fn a_release_keeps_its_files_when_they_are_edited() {
     for pins_files in [true, false] {
         let mut driver = cluster_of(0, |_| ());
         let put_script = |driver: &mut Driver, text: &str| {
@@ -284,7 +284,7 @@ fn a_release_with_pinned_files_keeps_them_when_they_are_edited() {
         work(&mut driver, "script");
         let run = driver.task(open(&driver)[0].0).run;
         let content = &driver.state.file_for(run, &name("script")).unwrap().content;
-        assert_eq!(&content[..], if pins_files { b"old" } else { b"new" });
+        assert_eq!(&content[..], b"old");
     }
 }
 

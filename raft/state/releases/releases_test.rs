@@ -199,7 +199,7 @@ fn a_host_that_gets_an_older_release_late_gets_the_hotfix_again() {
 fn a_users_rollback_leaves_the_version_unconfirmed_until_the_next_release() {
     for pace in [None, Some(ONE_BY_ONE)] {
         let mut driver = cluster_of(1, |_| ());
-        let undo = step("migrate", Target::Cluster, |step| step.when = When::Failed);
+        let undo = step("migrate", Target::Cluster, |step| (step.when, step.repairs) = (When::Failed, true));
         edit_job(&mut driver, |job| (job.pace, job.steps) = (pace, vec![on_hosts("install"), undo]));
         release(&mut driver, "2");
         let run = start_release(&mut driver, "3");

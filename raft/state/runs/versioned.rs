@@ -22,6 +22,7 @@ crate::versioned_rules! {
         = held_steps::firing_machine;
     fn wait_of_repair(state: &State, run: &Run, index: u32, has_acted: bool) -> Option<StepWait> = held_steps::wait_of_repair;
     fn hold_on_host(state: &State, run: RunId, host: &Name) -> Option<TriggerHold> = held_steps::hosts::hold_on_host;
+    fn approval_without_hosts(state: &State, run: &Run) -> Option<u32> = |_, run| run.unapproved_batch_step();
     fn hold_batches(state: &mut State, run: RunId, index: u32) -> bool = held_steps::hosts::hold_batches;
     fn lacks_slots(state: &State, slots: &Slots, limit: u32, tasks: usize) -> bool = held_steps::lacks_slots;
     fn alerts_by_hand(

@@ -130,6 +130,8 @@ fn records(release: &Release, has: &HostRelease) -> Vec<Entry> {
     let mut run = crate::golden::run();
     run.steps[0].on_rollback = on_rollback;
     run.steps[0].has_recorded_result = true;
+    let mut repairing = crate::golden::run();
+    repairing.steps[0].repairs = true;
     vec![
         row("restored-release", prefix::RELEASES, name("web"), releases),
         row("recorded-inputs", prefix::PINS, RunId(7), record),
@@ -140,6 +142,7 @@ fn records(release: &Release, has: &HostRelease) -> Vec<Entry> {
             Host { releases: doubts.into(), ..Host::default() },
         ),
         row("run-with-a-recorded-result", prefix::RUNS, RunId(7), run),
+        row("run-with-a-repair", prefix::RUNS, RunId(7), repairing),
     ]
 }
 

@@ -56,10 +56,10 @@ fn start_host(root: &Path, name: &str) -> Host {
 /// The examples of docs/guides/jobs.md that the test runs.
 const RECIPES: [&str; 4] = ["patch", "nightly-dump", "restart", "rotate-key"];
 
-/// The first job of the chapter on releases, with the migration that the chapter adds as its first step.
+/// The job with a `verify` in the chapter on releases, with the migration that the chapter adds as its first step.
 fn release_with_migration() -> String {
     let page = Page::read("docs/guides/releases.md");
-    let job = page.blocks_in("yaml").next().unwrap();
+    let job = page.blocks_in("yaml").find(|block| block.text.contains("verify:")).unwrap();
     let migration = page.blocks_in("text").find(|block| block.text.contains("/opt/db/migrate")).unwrap();
     job.text.replace("steps:\n", &format!("steps:\n{}", migration.text))
 }

@@ -249,7 +249,7 @@ async fn a_host_that_a_playbook_goes_on_without_has_not_got_the_release() {
     ]);
     let having = async |name: &str, playbook: Value| {
         let action = json!({"kind": "action", "name": name, "type": "ansible", "playbook": playbook.to_string(), "timeout": "10m"});
-        let job = json!({"kind": "job", "name": name, "cluster": "web", "release": true, "steps": [{"action": name, "target": "cluster"}]});
+        let job = json!({"kind": "job", "name": name, "cluster": "web", "release": true, "batch": "none", "rollback": "none", "steps": [{"action": name, "target": "cluster"}]});
         plane.apply(&format!("{action}\n---\n{job}"));
         let succeeded = plane.cli(&["jobs", "run", name]).status.success();
         let states = plane.get("node-states").await.unwrap();

@@ -32,6 +32,7 @@ impl Fleet {
         let plane = Plane::start(1).await;
         let db = node("db00", &hosts[2], "ops").replace("cluster: web", "cluster: db");
         plane.apply(&format!("{}---\n{{kind: cluster, name: db}}\n{db}", nodes(&hosts[..2])));
+        plane.cli_ok(&["label", "cluster", "web", "database=db"]);
         let fleet = Fleet { plane, hosts };
         fleet.take_arrived();
         fleet
@@ -159,8 +160,8 @@ async fn a_project_leaves_the_same_on_its_hosts_as_with_fab_alone() {
         let has_target = !matches!(tasks[0], "migrate" | "by_role");
         if !has_target {
             let (output, arrived) = fleet.run_in_project(fabric, "fabfile", tasks, true);
-            assert!(text(&output).contains("warning: the target is"), "{}", text(&output));
-            assert_eq!(arrived.map(|files| !files.is_empty()), changed, "{tasks:?} with a target");
+            assert!(text(&output).contains("the target is"), "{}", text(&output));
+            assert_eq!(arrived.map(|files| !files.is_empty()), [false; 3], "{tasks:?} with a target");
         }
         let (output, through_rscaler) = fleet.run_in_project(fabric, "fabfile", tasks, has_target);
         assert!(output.status.success(), "{tasks:?}: {}", text(&output));
@@ -207,6 +208,15 @@ async fn a_script_reaches_no_host_that_is_unknown_ambiguous_or_beyond_the_rights
     }
     let (output, changed) = run(&["hop:web01"]);
     assert_eq!(changed, [false, true, false], "{}", text(&output));
+
+    // Not even an admin's script leaves the run's cluster, unless a label of the cluster names the host.
+    fleet.define(CHOOSING, &["hop:db00"]);
+    for (label, reaches) in [("database=db00", true), ("database=none", false)] {
+        plane.cli_ok(&["label", "cluster", "web", label]);
+        let output = text(&plane.cli(&ON_WEB));
+        assert_eq!(fleet.take_arrived().map(|files| !files.is_empty()), [false, false, reaches], "{output}");
+        assert_eq!(output.contains("`db00` is outside it"), !reaches, "{output}");
+    }
 
     // What is wrong is found without a host.
     for (tasks, expected) in [

@@ -146,7 +146,7 @@ async fn a_task_runs_once_or_on_some_hosts_as_its_decorators_say() {
     ] {
         let action = json!({"kind": "action", "name": name, "type": "fabric", "fabfile": fabfile, "tasks": ["deploy"], "fab": fab});
         let steps = json!([{"action": name, "target": "cluster"}, {"script": "mv \"$RSCALER_DIR/deployed\" \"$RSCALER_DIR/released\"", "target": "cluster"}]);
-        let job = json!({"kind": "job", "name": name, "cluster": "web", "release": true, "steps": steps});
+        let job = json!({"kind": "job", "name": name, "cluster": "web", "release": true, "batch": "none", "rollback": "none", "steps": steps});
         plane.apply(&format!("{action}\n---\n{job}"));
         let output = plane.cli(&["jobs", "run", name]);
         let released = hosts.each_ref().map(|host| std::fs::remove_file(host.dir().join("released")).is_ok());

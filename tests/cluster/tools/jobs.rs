@@ -192,7 +192,7 @@ async fn a_script_that_chooses_its_hosts_needs_no_target_and_a_job_refuses_anoth
     assert!(refusal(plane, &["jobs", "run", "aimed"]).contains("but `deploy` is for web02"));
     assert_eq!(fleet.take(), "");
     let printed_text = text(&plane.cli(&["run", "--node", "web00,web01", "--action", "one"]));
-    assert!(fleet.take() == "on2" && printed_text.contains("warning: the target is"), "{printed_text}");
+    assert!(fleet.take().is_empty() && printed_text.contains("the target is"), "{printed_text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -310,26 +310,22 @@ async fn a_script_that_conflicts_with_a_rollout_ends_before_it_goes_beyond_the_c
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, clients, sudo"]
-async fn a_questionable_script_runs_with_a_warning_unless_its_action_has_the_field_fab() {
+async fn a_questionable_script_is_refused_before_it_repeats_or_misplaces_its_work() {
     let fleet = Logged::start().await;
     let appending = format!("{FABRIC_1}env.hosts.append('web02')\n");
     fleet.push(&[("one.py", FABRIC_1), ("three.py", FABRIC_3), ("appending.py", &appending)]);
-    let reload = project("three.py", &["reload"]);
-    fleet.expect_warning(&reload, json!({}), ONE_AT_A_TIME, "may be meant to be local");
-    fleet.expect_refusal(&reload, json!({"fab": "one"}), &["may be meant to be local"]);
-    fleet.expect_warning(&reload, json!({"batch": 1}), ONE_AT_A_TIME, "turns to web02");
-    let after_one = format!("+1 -1 {ONE_AT_A_TIME}");
-    fleet.expect_warning(&project("three.py", &["second", "work"]), json!({}), &after_one, "names no hosts");
+    fleet.expect_refusal(&project("three.py", &["reload"]), json!({}), &["may be meant to be local"]);
+    fleet.expect_refusal(&project("three.py", &["second", "work"]), json!({}), &["names no hosts"]);
     let migrating = project("one.py", &["nothing", "migrate"]);
-    fleet.expect_warning(
-        &migrating,
-        json!({"canary": 1}),
-        ONE_AT_A_TIME,
-        "`migrate` runs once for all hosts",
-    );
-    fleet.expect_warning(&migrating, json!({"max_failures": "50%"}), "+0 -0", "`max_failures` has no effect");
+    for fields in [json!({"canary": 1}), json!({"max_failures": "50%"})] {
+        fleet.expect_refusal(&migrating, fields, &["`migrate` runs once for all hosts"]);
+    }
+    fleet.expect(&migrating, json!({}), &[], "+0 -0");
+    fleet.plane.apply("{kind: job, name: in-turns, cluster: web, batch: 1, steps: [{action: work}]}");
+    let printed = text(&fleet.plane.cli(&["jobs", "run", "in-turns"]));
+    assert!(fleet.take().is_empty() && printed.contains("would run in each batch"), "{printed}");
 
     fleet.plane.apply("{kind: cluster, name: db}");
     fleet.plane.cli_ok(&["patch", "host", "web02", "cluster=db"]);
-    fleet.expect_warning(&project("appending.py", &["work"]), json!({}), ONE_AT_A_TIME, "is for web02");
+    fleet.expect_refusal(&project("appending.py", &["work"]), json!({}), &["is for web02"]);
 }

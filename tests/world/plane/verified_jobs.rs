@@ -38,7 +38,7 @@ pub(super) fn documents(plain: &Spec, VerifiedJob { undo, source, .. }: Verified
     }
     if undo == Undo::Script {
         let mut script = step("switch-back", Target::Cluster, |_| ());
-        script.options.when = When::Failed;
+        (script.options.when, script.options.repairs) = (When::Failed, true);
         release.steps.push(script);
     }
     vec![put("release", job(|job| *job = release)), put("hotfix", job(|job| *job = hotfix))]

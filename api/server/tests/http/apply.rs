@@ -214,23 +214,12 @@ async fn a_document_that_may_well_be_wrong_gets_a_warning() {
         (format!("{policy}, rules: [{total}]}}"), Some("is a total")),
         (format!("{policy}, rules: [{target}]}}"), None),
         (format!("{{{patch}: reboot}}"), None),
-        (format!("{{{patch}: reboot, batch: 1}}"), Some("{reboot: true}")),
-        (format!("{paced}, steps: [{{script: reboot}}]}}"), Some("{reboot: true}")),
         (format!("{paced}, drain: true, steps: [{{reboot: true}}]}}"), Some("only holds back alerts")),
         (format!("{{{patch}: 'true', batch: 1}}\n---\n{paced}, {patches}"), None),
-        (
-            format!("{{{patch}: 'true', batch: 2, batch_pause: 1m}}\n---\n{paced}, {patches}"),
-            Some("does not hold"),
-        ),
         (format!("{{{patch}: 'login $key'}}\n---\n{paced}, {with_key}"), Some("does not get this secret")),
         (reading("ls /srv/$dir", ""), Some("empty unless the start gives a value")),
         (reading("ls /srv/$dir", ", required: true"), None),
         (format!(r#"{paced}, parameters: [{{name: v}}], steps: [{{verify: 'up{{v="$v"}}'}}]}}"#), None),
-        (format!(r#"{paced}, steps: [{{verify: 'up{{v="$v"}}'}}]}}"#), Some("`$v` is no parameter")),
-        (
-            "{kind: job, name: x, batch: 1, steps: [{verify: up, strict: true}]}".to_string(),
-            Some("only with `drain"),
-        ),
         (reading("ls /srv/$dir", ", default: app"), None),
         (reading(r#"[ -z "$dir" ] || ls /srv/$dir"#, ""), None),
     ] {
@@ -241,6 +230,16 @@ async fn a_document_that_may_well_be_wrong_gets_a_warning() {
             body["changes"].as_array().unwrap().iter().find_map(|change| change["warnings"][0].as_str());
         assert_eq!(given.is_some(), warning.is_some(), "{document}: {given:?}");
         assert!(given.unwrap_or_default().contains(warning.unwrap_or_default()), "{document}: {given:?}");
+    }
+    for (document, why) in [
+        (format!("{{{patch}: reboot, batch: 1}}"), "{reboot: true}"),
+        (
+            format!("{{{patch}: 'true', batch: 2, batch_pause: 1m}}\n---\n{paced}, {patches}"),
+            "would not hold",
+        ),
+    ] {
+        let answer = apply(&fixture, "?dry_run=true", &document).await;
+        assert!(answer.status == 422 && answer.text().contains(why), "{document}: {}", answer.text());
     }
 }
 
@@ -272,7 +271,7 @@ async fn an_edit_that_leaves_hosts_unwatched_or_a_rule_guessing_gets_a_warning()
         (counter.replace("CLUSTER", "web, db"), None),
         (cold.replace("notify", "enabled: false, notify"), Some("no trigger watches")),
         ("{kind: cluster, name: cache}".to_string(), Some("the entry for `redis:cache:6379`")),
-        ("{kind: cluster, name: db}".to_string(), Some("without `unhealthy`")),
+        ("{kind: cluster, name: db}".to_string(), Some("without `health` or `unhealthy`")),
         ("{kind: cluster, name: db, unhealthy: sum(up) == 0}".to_string(), Some("name no host")),
         (policy.replace("RULE", "expr: sum(queue)"), Some("guesses")),
         (policy.replace("RULE", "expr: sum(queue), aggregate: sum"), None),

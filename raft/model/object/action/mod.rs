@@ -93,6 +93,14 @@ pub struct Action {
 }
 
 impl Action {
+    /// The values that it gets if these are given: they, and the defaults of its other parameters.
+    pub fn values(&self, given: &crate::Arguments) -> crate::Arguments {
+        let defaults = self.parameters.iter().filter_map(|parameter| {
+            Some((parameter.name.clone(), crate::Argument::Text(parameter.default.clone()?)))
+        });
+        defaults.chain(given.clone()).collect()
+    }
+
     /// The default timeout of a user's script. An upgrade or a dump that is killed halfway does more harm than a long wait.
     pub const SCRIPT_TIMEOUT: Duration = Duration::from_secs(3600);
 

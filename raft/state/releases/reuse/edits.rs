@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use rscaler_model::{
-    Action, Argument, Arguments, JobChoices, OnExecutorLoss, ScriptOptions, SourceKind, ValidationErrors,
+    Action, Arguments, JobChoices, OnExecutorLoss, ScriptOptions, SourceKind, ValidationErrors,
     check_job_values,
 };
 
@@ -86,8 +86,8 @@ fn is_same_step(present: &Planned, earlier: &Planned, new_defaults: &Arguments) 
         (None, None) => present.target() == earlier.target() || !present.action().kind.content().needs_node(),
         (present, earlier) => present == earlier,
     };
-    let earlier_values = values_of(earlier.action(), earlier.arguments());
-    let mut present_values = values_of(present.action(), present.arguments());
+    let earlier_values = earlier.action().values(earlier.arguments());
+    let mut present_values = present.action().values(present.arguments());
     present_values
         .retain(|name, value| earlier_values.contains_key(name) || new_defaults.get(name) != Some(value));
     has_same_target
@@ -109,15 +109,4 @@ pub fn work_of(action: &Action) -> Action {
         spread: action.careful_spread().unwrap_or_else(|| action.spread.clone()),
         ..action.clone()
     }
-}
-
-/// The values that an action gets, with its defaults.
-pub fn values_of(action: &Action, given: &Arguments) -> Arguments {
-    let mut values = given.clone();
-    for parameter in &action.parameters {
-        if let Some(default) = &parameter.default {
-            values.entry(parameter.name.clone()).or_insert_with(|| Argument::Text(default.clone()));
-        }
-    }
-    values
 }

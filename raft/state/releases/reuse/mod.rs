@@ -11,7 +11,7 @@ mod steps;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use self::edits::{JobEdit, edit_since, values_of, work_of};
+pub use self::edits::{JobEdit, edit_since, work_of};
 pub(super) use self::previous::has_changed_hosts;
 pub use self::previous::{may_overwrite, previous_release};
 pub(crate) use self::steps::statement_of;

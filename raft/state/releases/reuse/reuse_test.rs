@@ -345,7 +345,7 @@ fn a_run_keeps_the_conflicts_with_which_it_began() {
     let release = start_release(&mut driver, "4");
     finish(&mut driver);
     assert_eq!(driver.state.run(hotfix).unwrap().conflicts, []);
-    let expected = [ReleaseConflict::Overlap(hotfix, name("hotfix")), ReleaseConflict::Order(name("hotfix"))];
+    let expected = [ReleaseConflict::Order(name("hotfix"))];
     assert_eq!(driver.state.run(release).unwrap().conflicts, expected);
 }
 

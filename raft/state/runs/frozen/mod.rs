@@ -21,11 +21,12 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 }
 
 /// A job fails at a playbook with `max_failures`. A selector matches in all clusters, and a step may escape the batches.
-/// Each step that runs after a failure or a cancel repairs its host.
+/// Each step that runs after a failure or a cancel repairs its host. A rollout without hosts asks for no approval.
 const BEFORE_STRICT_ACTIONS: Rules = Rules {
     stays_in_cluster: |_, _, _| false,
     selects_within: super::jobs::narrowing::matches_within,
     escaping_step: |_, _, _| None,
+    approval_without_hosts: |_, _| None,
     repairs: |_, step| step.when.is_after_trouble(),
     unrepaired: |_| HostState::Unverified,
     refused_field: |state, action, run| {

@@ -44,6 +44,10 @@ impl State {
             versioned::split_off_drained(self, run, waiting)
         };
         if waiting.is_empty() {
+            if let Some(index) = versioned::approval_without_hosts(self, run) {
+                self.ask_for_approval(id, index);
+                return false;
+            }
             self.leave_out_drained(id, first, drained);
             return self.end_batches(id);
         }

@@ -101,6 +101,25 @@ fn a_job_does_not_start_if_a_step_would_escape_its_batches() {
     }
 }
 
+#[test]
+fn a_release_to_a_cluster_without_hosts_still_needs_its_approval() {
+    for approved in [true, false] {
+        let mut driver = released(DRAINED);
+        driver.put("empty", cluster());
+        let approval = Some(Approval { role: Role::Operator, within: secs(86_400) });
+        edit_release(&mut driver, |job| {
+            (job.cluster, job.steps[0].options.approval) = (Some(name("empty")), approval)
+        });
+        let run = start_release(&mut driver, "2");
+        finish(&mut driver);
+        assert_eq!(driver.run_state(run), RunState::Running);
+        driver.apply(rscaler_command::Command::DecideStep { run, step: 0, approved }).unwrap();
+        finish(&mut driver);
+        assert_eq!(driver.run_state(run), if approved { RunState::Succeeded } else { RunState::Failed });
+        assert_eq!(driver.state.releases_of(&name("empty")).len(), usize::from(approved));
+    }
+}
+
 fn put_hotfix(driver: &mut Driver) {
     put_command(driver, "patch", None);
     let hotfix =

@@ -106,13 +106,13 @@ fn a_rollback_and_the_hosts_after_it_get_the_recorded_file() {
 }
 
 #[test]
-fn without_a_rollback_a_new_host_gets_todays_file_and_is_unconfirmed() {
+fn a_new_host_gets_the_recorded_file_after_an_ordinary_release_too() {
     let mut driver = with_stored_file(|_| ());
     store_file(&mut driver, "app", b"edited");
     driver.put("n", node("web"));
-    assert_eq!(file_on(&mut driver, "n"), "edited");
+    assert_eq!(file_on(&mut driver, "n"), "good");
     finish(&mut driver);
-    assert!(matches!(unconfirmed(&driver, "n"), Some(Unconfirmed::OtherInput(_))));
+    assert_eq!(unconfirmed(&driver, "n"), None);
     assert_eq!(members(&driver), ["a", "n"]);
 }
 
@@ -344,26 +344,23 @@ fn a_job_that_awaits_approval_holds_back_no_release_and_then_drains_its_hosts() 
 
 #[test]
 fn a_rollback_passes_a_waiting_job_and_the_host_that_it_has_drained_catches_up() {
-    for is_release in [false, true] {
-        let mut driver = released(DRAINED);
-        put_patch(&mut driver);
-        let mut patch = driver.state.job(&name("patch")).unwrap().clone();
-        patch.is_release = is_release;
-        patch.steps.push(step("undo", Target::Cluster, |options| options.approval = APPROVAL));
-        driver.put("patch", Spec::Job(Box::new(patch)));
-        release(&mut driver, "2");
-        let patching = start(&mut driver, start_job("patch", |_| ()));
-        finish(&mut driver);
-        let run = roll_back(&mut driver);
-        assert_eq!(installs(&mut driver), ["b: install 1", "c: install 1"]);
-        assert_eq!(
-            (&driver.state.run(run).unwrap().unconfirmed[..], members(&driver)),
-            (&[name("a")][..], vec!["b", "c"])
-        );
-        approve(&mut driver, patching);
-        assert_eq!(installs(&mut driver), ["a: install 1"]);
-        assert_eq!(driver.run_state(patching), RunState::Succeeded);
-    }
+    let mut driver = released(DRAINED);
+    put_patch(&mut driver);
+    let mut patch = driver.state.job(&name("patch")).unwrap().clone();
+    patch.steps.push(step("undo", Target::Cluster, |options| options.approval = APPROVAL));
+    driver.put("patch", Spec::Job(Box::new(patch)));
+    release(&mut driver, "2");
+    let patching = start(&mut driver, start_job("patch", |_| ()));
+    finish(&mut driver);
+    let run = roll_back(&mut driver);
+    assert_eq!(installs(&mut driver), ["b: install 1", "c: install 1"]);
+    assert_eq!(
+        (&driver.state.run(run).unwrap().unconfirmed[..], members(&driver)),
+        (&[name("a")][..], vec!["b", "c"])
+    );
+    approve(&mut driver, patching);
+    assert_eq!(installs(&mut driver), ["a: install 1"]);
+    assert_eq!(driver.run_state(patching), RunState::Succeeded);
 }
 
 #[test]

@@ -506,7 +506,11 @@ fn a_failure_within_the_limit_undoes_nothing_that_the_hosts_share() {
     let mut driver = plane(vec![script("install"), undo], |pace| pace.max_failures = HostCount::Hosts(1));
     start_release(&mut driver, "2");
     fail(&mut driver, "a: install");
-    assert_eq!(finish(&mut driver), "b: install 2; c: install 2; d: install 2");
+    // The release counts, so the failed host catches up.
+    assert_eq!(
+        finish(&mut driver),
+        "b: install 2; c: install 2; d: install 2; [b, c, d]; a: install 2; [a, b, c, d]"
+    );
 }
 
 #[test]

@@ -55,17 +55,13 @@ after_notifications() {
     messages slack | grep 'Test message from rscaler'
 }
 
+serve_name='mkdir /opt/site; hostname | tee /opt/site/health >/opt/site/index.html; busybox httpd -p 8080 -h /opt/site'
+
 before_releases() {
     local host
-    replace '    for: 2m' '    for: 2s'
     for host in web01 web02; do
-        on $host 'program /opt/app/install "echo \$1 >/opt/app/version"'
+        on $host "program /opt/app/install 'echo \$1 >/opt/app/version'; $serve_name"
     done
-    as_reader 'rscaler apply -f -' <<'END'
-{kind: counter, name: http_errors_total, type: ssh, script: echo 0, interval: 1s, clusters: [web]}
----
-{kind: counter, name: http_requests_total, type: ssh, script: date +%s%3N, interval: 1s, clusters: [web]}
-END
 }
 
 after_releases() {
@@ -91,10 +87,8 @@ after_fabric_ansible_puppet() {
     on web01 'ls /tmp/fabric /tmp/puppet /tmp/ansible'
 }
 
-serve_name='mkdir /opt/site; hostname >/opt/site/index.html; busybox httpd -p 8080 -h /opt/site'
-
 before_load_balancers() {
-    on web02 "$serve_name"
+    on web01 'rm /opt/site/health'
     start_host lb 10.0.0.5
     on lb 'mount -t tmpfs none /etc/haproxy
         mkdir /etc/haproxy/conf.d
@@ -105,7 +99,7 @@ before_load_balancers() {
 
 after_load_balancers() {
     soon sh -c 'curl -fs http://10.0.0.5 | grep -x web02'
-    on web01 "$serve_name"
+    on web01 'touch /opt/site/health'
     soon sh -c 'curl -fs http://10.0.0.5 | grep -x web01'
 }
 

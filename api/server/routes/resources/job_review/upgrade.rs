@@ -28,7 +28,7 @@ pub(in crate::routes::resources) fn updated(state: &State, name: &Name, spec: &S
         Spec::Job(job) if has_old_selector || is_old_job(job) => {
             Some(Spec::Job(Box::new(updated_job(&future, name, job))))
         }
-        Spec::Schedule(schedule) if has_old_selector => {
+        Spec::Schedule(schedule) if has_old_selector && schedule.cluster.is_some() => {
             let steps = with_reach(&future, &schedule.steps, &homes(schedule.cluster.iter(), false));
             Some(Spec::Schedule(Schedule { steps, ..Schedule::clone(schedule) }.into()))
         }

@@ -38,7 +38,7 @@ async fn history(fixture: &Fixture) -> Value {
 }
 
 #[tokio::test]
-async fn each_rollback_goes_further_back_and_needs_the_right_to_the_job() {
+async fn a_second_rollback_needs_a_number_and_each_needs_the_right_to_the_job() {
     let fixture = with_clusters().await;
     for version in ["1", "2", "3"] {
         ship(&fixture, "live", json!({"version": version})).await;
@@ -46,8 +46,8 @@ async fn each_rollback_goes_further_back_and_needs_the_right_to_the_job() {
     let other = fixture.token("other", json!({"grants": [{"role": "operator", "jobs": ["hotfix"]}]})).await;
     expect(&fixture, &other, vec![(ROLLBACK, json!({}), 403)]).await;
     let ci = fixture.token("ci", json!({"grants": [{"role": "operator", "jobs": ["ship"]}]})).await;
-    for number in [2, 1] {
-        expect(&fixture, &ci, vec![(ROLLBACK, json!({}), 202)]).await;
+    for (number, body) in [(2, json!({})), (1, json!({"to": 1}))] {
+        expect(&fixture, &ci, vec![(ROLLBACK, body, 202), (ROLLBACK, json!({}), 409)]).await;
         let newest = &history(&fixture).await[0];
         assert_eq!(newest["with"]["version"], number.to_string());
         assert_eq!(newest["source"], json!({"type": "rollback", "cluster": "live", "number": number}));
@@ -121,25 +121,12 @@ async fn history_blocks_no_deletion_and_says_what_it_has_lost() {
 }
 
 #[tokio::test]
-async fn overlapping_releases_warn_unless_they_queue_by_cluster() {
+async fn a_release_waits_for_the_other_releases_of_its_cluster() {
     let fixture = with_clusters().await;
     let live = json!({"cluster": "live"});
-    let ended = fixture.post("/api/v1/jobs/ship/run", live.clone()).await.json()["run"].clone();
     let open = fixture.post("/api/v1/jobs/hotfix/run", live.clone()).await.json()["run"].clone();
-    let plan = fixture.post("/api/v1/jobs/ship/plan", live.clone()).await;
-    assert!(plan.text().contains("queue-by-cluster"), "{}", plan.text());
-    let retry = fixture.post(&format!("/api/v1/runs/{ended}/retry"), json!({})).await;
-    assert!(format!("{:?}", retry.headers).contains("queue-by-cluster"), "{}", retry.text());
     expect(&fixture, ADMIN, vec![("PATCH jobs/hotfix", json!({"overlap": "allow"}), 422)]).await;
-    for overlap in ["skip", "queue"] {
-        expect(&fixture, ADMIN, vec![("PATCH jobs/hotfix", json!({"overlap": overlap}), 200)]).await;
-        let plan = fixture.post("/api/v1/jobs/hotfix/plan", live.clone()).await;
-        assert!(!plan.text().contains("queue-by-cluster"), "{}", plan.text());
-    }
-
-    expect(&fixture, ADMIN, vec![("PATCH jobs/ship", json!({"overlap": "queue-by-cluster"}), 200)]).await;
     let plan = fixture.post("/api/v1/jobs/ship/plan", live).await;
-    assert!(!plan.text().contains("queue-by-cluster"), "{}", plan.text());
     assert_eq!(plan.json()["open_runs"], json!([open]));
 }
 
@@ -148,7 +135,7 @@ async fn a_promotion_to_other_hosts_needs_the_right_to_the_destinations_secrets(
     let fixture = with_clusters().await;
     let job = json!({
         "parameters": [{"name": "shard"}, {"name": "key", "secret": true}],
-        "steps": [{"script": "true", "target": {"cluster": "${cluster.name}", "nodes": ["$shard-*"]}}, {"script": "true"}],
+        "steps": [{"script": "true", "target": {"cluster": "${cluster.name}", "nodes": ["$shard-*"]}, "on_rollback": "skip"}, {"script": "true"}],
     });
     expect(&fixture, ADMIN, vec![("PATCH jobs/ship", job, 200)]).await;
     ship(&fixture, "staging", json!({"shard": "a"})).await;
@@ -245,7 +232,7 @@ async fn another_value_in_a_promotion_needs_the_right_to_the_destinations_secret
 }
 
 #[tokio::test]
-async fn a_run_warns_of_the_database_of_another_stage() {
+async fn a_run_is_refused_at_the_database_of_another_stage() {
     let fixture = with_clusters().await;
     fixture
         .apply(
@@ -255,35 +242,30 @@ async fn a_run_warns_of_the_database_of_another_stage() {
         )
         .await;
     for target in [json!({"cluster": "live-db"}), json!({"node": "db01"})] {
-        let steps = json!([{"script": "migrate", "target": target}, {"script": "install"}]);
+        let steps =
+            json!([{"script": "migrate", "target": target, "on_rollback": "skip"}, {"script": "install"}]);
         expect(&fixture, ADMIN, vec![("PATCH jobs/ship", json!({"steps": steps}), 200)]).await;
-        for (cluster, warns) in [("staging", true), ("live", false)] {
+        for (cluster, status) in [("staging", 422), ("live", 200)] {
             let plan = fixture.post("/api/v1/jobs/ship/plan", json!({"cluster": cluster})).await;
-            assert_eq!(plan.text().contains("the `database` of cluster `live`"), warns, "{}", plan.text());
+            let is_explained = plan.text().contains("the `database` of cluster `live`");
+            assert!(plan.status == status && is_explained == (status == 422), "{}", plan.text());
         }
     }
 }
 
 #[tokio::test]
-async fn saving_a_job_warns_if_a_rollback_would_guess_and_checks_the_numbers_of_verify() {
+async fn the_numbers_of_verify_are_checked_before_a_host_is_changed() {
     let fixture = with_clusters().await;
     let save = async |step: Value| {
         fixture
             .send_as(ADMIN, Method::PATCH, "jobs/ship", json!({"steps": [{"script": "install"}, step]}))
             .await
     };
-    for (on_rollback, warns) in [(Value::Null, true), (json!("skip"), false)] {
-        let saved = save(
-            json!({"script": "restart", "target": {"labels": "role=worker"}, "on_rollback": on_rollback}),
-        )
-        .await;
-        assert_eq!(format!("{:?}", saved.headers).contains("has to guess"), warns, "{}", saved.text());
-    }
     for (condition, status) in [("up >= $key", 422), ("up >= $typo", 422), ("up >= $version", 200)] {
         assert_eq!(save(json!({"verify": condition})).await.status, status, "{condition}");
     }
     let plan = fixture
         .post("/api/v1/jobs/ship/plan", json!({"cluster": "live", "with": {"version": "1 or 2"}}))
         .await;
-    assert!(plan.text().contains("must be a number"), "{}", plan.text());
+    assert!(plan.status == 422 && plan.text().contains("must be a number"), "{}", plan.text());
 }

@@ -139,7 +139,8 @@ async fn an_overridden_default_is_named_until_the_action_declares_the_parameter(
 #[tokio::test]
 async fn a_clean_up_that_would_run_without_its_result_is_named_until_it_tests_that() {
     let fixture = seeded().await;
-    let unguarded = tidy("ls /srv/$dir");
+    let mut unguarded = tidy("ls /srv/$dir");
+    unguarded["strict"] = json!(false);
     warnings_of(&fixture, &unguarded).await;
     for (when, count) in [("succeeded", 0), ("finally", 0), ("failed", 1), ("always", 1)] {
         let steps = json!([

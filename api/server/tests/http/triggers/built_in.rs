@@ -247,7 +247,7 @@ async fn a_receiver_refuses_a_message(fixture: &Fixture) {
 }
 
 async fn a_release_reaches_only_one_host(fixture: &Fixture) {
-    fixture.apply("{kind: job, name: ship, cluster: web, release: true, steps: [{script: install}]}").await;
+    fixture.apply("{kind: job, name: ship, cluster: web, release: true, batch: none, rollback: none, steps: [{script: install}]}").await;
     run_ship(fixture, &[EndingResult::Succeeded, EndingResult::Succeeded]).await;
     run_ship(fixture, &[EndingResult::Succeeded, EndingResult::Failed]).await;
 }

@@ -340,7 +340,7 @@ async fn a_schedule_that_a_person_runs_is_named() {
 #[tokio::test]
 async fn a_rollback_is_no_repeat_of_the_release_that_it_restores() {
     let fixture = fleet().await;
-    let job = "{kind: job, name: ship, cluster: web, release: true, parameters: [{name: version}], steps: [{script: install}]}";
+    let job = "{kind: job, name: ship, cluster: web, release: true, batch: none, rollback: none, parameters: [{name: version}], steps: [{script: install}]}";
     fixture.apply(job).await;
     for version in ["2", "3"] {
         begin(&fixture, "jobs/ship/run", json!({"with": {"version": version}})).await;
@@ -366,7 +366,7 @@ async fn a_timeline_has_a_release_of_the_cluster_from_its_start() {
         let fixture = fleet().await;
         let steps = "[{script: migrate, target: {cluster: db}}, {script: install}]";
         fixture
-            .apply(&format!("{{kind: job, name: ship, cluster: web, release: true, steps: {steps}}}"))
+            .apply(&format!("{{kind: job, name: ship, cluster: web, release: true, batch: none, rollback: none, steps: {steps}}}"))
             .await;
         begin(&fixture, "jobs/ship/run", json!({})).await;
         let migration = fixture.handle.read(|state| state.open_tasks().next().unwrap().id.0);

@@ -15,7 +15,7 @@ const OTHER_TEAM: &str = r#"
 - {kind: node, name: vault, cluster: vault, hostname: vault.invalid, ssh_profile: ops}
 - {kind: counter, name: locks, type: push, clusters: ["*"]}
 - {kind: trigger, name: vault, cluster: vault, for: 0s, per: node, when: [{counter: locks, op: ">", threshold: 4}]}
-- {kind: job, name: vault, cluster: vault, release: true, steps: [{script: "true"}]}
+- {kind: job, name: vault, cluster: vault, release: true, batch: none, steps: [{script: "true"}]}
 - {kind: dashboard, name: vault, cluster: vault}
 - {kind: user, name: vault, role: viewer, password: "correct horse"}
 - {kind: token, name: vault, role: viewer}
