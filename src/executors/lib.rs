@@ -203,6 +203,9 @@ impl Executor<ActionKind> for Executors {
         if let Err(ended) = releases::inputs::provide(&self.handle, &self.projects, work).await {
             return ended;
         }
+        if let Err(ended) = self.check.may_change(work).await {
+            return ended;
+        }
         let ended = match action {
             ActionKind::Command(action) => self.command.execute(action, work).await,
             ActionKind::Pause(action) => PauseExecutor.execute(action, work).await,

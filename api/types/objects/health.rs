@@ -30,7 +30,7 @@ pub fn own_unhealthy(cluster: &Cluster) -> Option<&str> {
 /// # Errors
 /// Why the URL is no health check.
 pub(super) fn probe(url: &str) -> Result<Counter, String> {
-    let address = url.split_once("://").map_or("", |(_, rest)| rest);
+    let (_, address) = url.split_once("://").ok_or("begin the URL with `http://`, `https://` or `tcp://`")?;
     let authority = address.split('/').next().unwrap_or_default();
     let names = |host: &str| {
         authority.strip_prefix(host).is_some_and(|port| port.is_empty() || port.starts_with(':'))

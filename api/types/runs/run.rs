@@ -366,6 +366,9 @@ pub struct RunStep {
     pub on_failure: OnFailure,
     /// After which results of the earlier steps it runs.
     pub when: When,
+    /// Whether a host may serve again once this step has succeeded on it after a failure or a cancel.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub repairs: bool,
     /// The values that were given for the parameters of its action. Only with `details`.
     #[serde(default, skip_serializing_if = "Arguments::is_empty")]
     #[schema(value_type = BTreeMap<String, Argument>)]
@@ -554,6 +557,7 @@ fn show_step(
         },
         on_failure: step.on_failure.into(),
         when: step.when.into(),
+        repairs: step.repairs || step.part == rscaler_model::StepPart::FullRollback,
         with: Arguments::new(),
         approval: step.approval.as_ref().map(|approval| {
             let is_waiting = step.state == rscaler_model::StepState::NeedsApproval;

@@ -166,8 +166,9 @@ pub(crate) fn stops_at(state: &State, run: &Run, failed: &Name) -> bool {
     failures >= successes + LEAD_OF_FAILURES_MAX || successes == 0 && leaves_one_healthy_host(state, failed)
 }
 
-/// A host that has worked before a rollback changed it, and has failed its health check since it returned.
-pub(crate) fn broken_host(state: &State, run: &Run) -> Option<Name> {
+/// A host that has worked before a rollback changed it, and has failed its health check since it returned. Only the hosts that have
+/// `had_time` to start count.
+pub(crate) fn broken_host(state: &State, run: &Run, had_time: impl Fn(&Name) -> bool) -> Option<Name> {
     let rollout = run
         .rollout
         .as_ref()
@@ -176,6 +177,7 @@ pub(crate) fn broken_host(state: &State, run: &Run) -> Option<Name> {
         progress.state == HostState::Done
             && !progress.was_broken
             && state.is_unhealthy(host)
+            && had_time(host)
             && !state.is_silent(host)
     })?;
     Some(host.clone())

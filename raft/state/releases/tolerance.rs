@@ -8,34 +8,7 @@ use crate::balancing::drains::was_absent;
 /// The search for a host that answers examines at most this many hosts.
 pub(super) const WITNESSES_MAX: usize = 256;
 
-/// Whether a release leaves a host out because it seems dead.
-pub(super) fn is_unreachable(state: &State, run: &Run, cluster: &Name, host: &Name) -> bool {
-    if state.is_silent(host) {
-        return is_silent_alone(state, cluster, host);
-    }
-    // Without a login, a failed health check is the only sign that a host has died.
-    state.is_unhealthy(host)
-        && state.last_login(host).is_none()
-        && !state.application_answers(host)
-        && !may_cause_or_fix_failure(state, run, host)
-        && state
-            .nodes_of(cluster)
-            .take(WITNESSES_MAX)
-            .any(|other| state.is_in_service(other) && !state.is_unhealthy(other))
-}
-
-/// Whether a release has changed an unhealthy host, or began while that host had to serve because no better one could.
-/// A fix for a fault of all hosts must not leave out the others once the first has recovered.
-fn may_cause_or_fix_failure(state: &State, run: &Run, host: &Name) -> bool {
-    if state.has_worked_on(run, run.steps.len() as u32, host) {
-        return true;
-    }
-    let failed_before_run =
-        state.balancing.host(host).health_gate.is_some_and(|(_, since)| since <= run.created);
-    failed_before_run && has_begun(state, run) && !was_absent(state, run.id, host)
-}
-
-fn has_begun(state: &State, run: &Run) -> bool {
+pub(super) fn has_begun(state: &State, run: &Run) -> bool {
     run.steps.iter().any(|step| step.has_tasks() && state.is_step_for_members(step))
 }
 

@@ -26,7 +26,8 @@ crate::versioned_rules! {
         = |state, host, cluster, _| catch_up::progress(state, host, cluster);
     fn host_left(state: &mut State, cluster: &Name, host: &Name) = |_, _, _| ();
     fn job_left(state: &mut State, job: &Name) = |_, _| ();
-    fn is_unreachable(state: &State, run: &Run, cluster: &Name, host: &Name) -> bool = tolerance::is_unreachable;
+    fn is_unreachable(state: &State, run: &Run, cluster: &Name, host: &Name) -> bool
+        = |state, _, cluster, host| tolerance::is_silent_alone(state, cluster, host);
     fn before_step(state: &mut State, run: &Run, step: &RunStep) = |state, run, step| {
         job_queue::note_conflicts(state, run);
         tolerance::note_absent_hosts(state, run, step);
@@ -45,7 +46,8 @@ crate::versioned_rules! {
     fn is_changing(state: &State, run: &Run, host: &Name) -> bool = waiting::is_changing;
     fn is_busy_with_release(state: &State, cluster: &Name, host: &Name) -> bool = waiting::is_busy_with_release;
     fn waits_for_run(state: &State, run: &Run, other: &Run, is_ahead: bool) -> bool = waiting::waits_for_run;
-    fn broken_by_rollback(state: &State, run: &Run) -> Option<Name> = rollbacks::broken_host;
+    fn broken_by_rollback(state: &State, run: &Run) -> Option<Name>
+        = |state, run| rollbacks::broken_host(state, run, |host| state.not_back(host).is_none());
     fn stored_commit(state: &State, run: RunId, project: &Name) -> Option<ProjectVersion> = rollbacks::stored_commit;
     fn stops_at(state: &State, run: &Run, failed: &Name) -> bool = rollbacks::stops_at;
     fn passes_over_failure(state: &State, run: &Run, step: &RunStep) -> bool

@@ -54,8 +54,7 @@ impl Headings {
 
     fn of_rollback(&mut self, run: &Run, rollout: &Rollout, group: &[Task]) -> Option<String> {
         let step = run.steps.get(group.first()?.step as usize)?;
-        let is_work = !matches!(step.kind.as_str(), "email" | "webhook" | "pause" | "verify" | "check");
-        if !is_work || !matches!(step.when, When::Failed | When::Cancelled) {
+        if !step.repairs {
             return None;
         }
         let nodes: Vec<Name> = group.iter().filter_map(|task| task.node.clone()).collect();

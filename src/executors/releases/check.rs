@@ -10,14 +10,17 @@ use async_trait::async_trait;
 use futures::future::join_all;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_handle::{Handle, wall_clock};
-use rscaler_model::{ActionKind, CheckAction, Name, Run, Task, Timestamp, matches_any};
+use rscaler_model::{CheckAction, Name, Run, Task, Timestamp, matches_any};
 use rscaler_querier::host_checks::{self, health};
 use rscaler_querier::verification::NO_READING;
+use rscaler_state::clusters::is_serving;
 use rscaler_state::{Absence, State, was_absent};
 use rscaler_types::Span;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::earlier_hosts::{EarlierHosts, has_checks};
+use super::inputs::as_missing_input;
 use super::verify::LogClock;
 use crate::{Executor, Work, ending};
 
@@ -31,6 +34,8 @@ const NOTE_EVERY: Duration = Duration::from_secs(15);
 const FIRST_NOTE_AFTER: Duration = Duration::from_secs(3);
 /// How long a task waits for the readings before its change. The control plane assigns a task again if it has not begun after 30 s.
 const BEFORE_CHANGE_MAX: Duration = Duration::from_secs(15);
+/// For how long the failed checks of a host are read more often.
+const RECOVERY_MAX: Duration = Duration::from_secs(900);
 /// The time of the log is at most this far behind.
 const LOG_LAG: Duration = Duration::from_secs(1);
 
@@ -43,6 +48,8 @@ pub(crate) struct CheckExecutor {
 /// What a changed host must pass.
 struct Demands {
     health: bool,
+    /// Whether the cluster has a health check that is not demanded.
+    is_excused: bool,
     /// The checks that have worked before, each with the counters that have read it.
     checks: BTreeMap<String, BTreeSet<Name>>,
 }
@@ -62,19 +69,36 @@ impl Executor<CheckAction> for CheckExecutor {
             return ending(EndingResult::Failed, None, "a check needs a host");
         };
         let demands = self.handle.read(|state| Demands::of(state, action, state.run(work.task.run)?, host));
+        if demands.as_ref().is_some_and(|demands| demands.is_excused) {
+            work.output.note("the health check is not awaited, because the host was out of service before: it returns with a good reading");
+        }
         let Some(demands) = demands.filter(|demands| demands.health || !demands.checks.is_empty()) else {
-            work.output.note("not checked: neither a health check nor a working probe, exporter, JVM or server covers the host");
+            work.output.note("not checked: nothing that has worked before covers the host");
             return ending(EndingResult::Succeeded, None, "");
         };
+        let earlier = self.handle.read(|state| EarlierHosts::of(state, &work.task));
+        if let Some(earlier) = &earlier {
+            earlier.request_readings(&self.handle).await;
+        }
         let mut pending = Vec::new();
         tokio::select! {
             biased;
-            () = work.cancel.cancelled() => return ending(EndingResult::Cancelled, None, "it was ended on request"),
+            () = work.cancel.cancelled() => {}
             () = self.watch(&demands, host, work, &mut pending) => {
+                if let Some(earlier) = &earlier
+                    && let Some(why) = earlier.failure(&self.handle).await
+                {
+                    return ending(EndingResult::Failed, None, why);
+                }
                 work.output.note(&format!("passed {}", demands.titles().join(", ")));
                 return ending(EndingResult::Succeeded, None, "");
             }
             () = sleep_until(work.deadline) => {}
+        }
+        let counters = pending.iter().flat_map(|check| check.counters.iter().cloned()).collect();
+        tokio::spawn(read_until_recovered(self.handle.clone(), host.clone(), counters));
+        if work.cancel.is_cancelled() {
+            return ending(EndingResult::Cancelled, None, "it was ended on request");
         }
         let reason =
             format!("it has not passed within {}: {}", Span(work.action.timeout), describe(&pending));
@@ -90,9 +114,35 @@ impl CheckExecutor {
     /// Has the checks of the hosts read that a task is about to change for the first time, if its run checks them afterwards.
     pub(crate) async fn read_before_change(&self, task: &Task) {
         let hosts = self.handle.read(|state| unchanged_hosts(state, task)).unwrap_or_default();
-        let since = self.now();
-        let _ =
-            timeout(BEFORE_CHANGE_MAX, join_all(hosts.iter().map(|host| self.read_all(host, since)))).await;
+        let earlier = self.handle.read(|state| EarlierHosts::of(state, task)).filter(|_| !hosts.is_empty());
+        let reading = async {
+            if let Some(earlier) = &earlier {
+                earlier.request_readings(&self.handle).await;
+            }
+            let since = self.now();
+            join_all(hosts.iter().map(|host| self.read_all(host, since))).await
+        };
+        let _ = timeout(BEFORE_CHANGE_MAX, reading).await;
+    }
+
+    /// Keeps a task from changing a host while the hosts of earlier batches fail.
+    ///
+    /// # Errors
+    /// How the task ends.
+    pub(crate) async fn may_change(&self, work: &Work) -> Result<(), Ending> {
+        let earlier = self.handle.read(|state| {
+            let step = state.run(work.task.run)?.steps.get(work.task.step as usize)?;
+            let is_due = step.when.is_forward()
+                && work.action.kind.works_on_nodes()
+                && work.task.lost_attempt().is_none();
+            EarlierHosts::of(state, &work.task).filter(|_| is_due)
+        });
+        match earlier {
+            Some(earlier) if let Some(why) = earlier.failure(&self.handle).await => {
+                Err(as_missing_input(ending(EndingResult::Failed, None, why)))
+            }
+            _ => Ok(()),
+        }
     }
 
     async fn read_all(&self, host: &Name, since: Timestamp) {
@@ -186,10 +236,14 @@ impl Demands {
                 checks.entry(name).or_default().insert(counter.clone());
             }
         }
-        // A host that was out of service for a fault of its own says nothing about the release. It returns only with a good reading.
-        let is_excused = was_absent(state, run.id, host)
-            && !state.absences(host).iter().any(|absence| matches!(absence, Absence::Stranded(..)));
-        Some(Demands { health: state.acts_on_health(&state.node(host)?.cluster) && !is_excused, checks })
+        // A host that was out of service for a fault of its own says nothing about the release, as long as a serving one can.
+        let cluster = &state.node(host)?.cluster;
+        let has_check = state.acts_on_health(cluster);
+        let is_excused = has_check
+            && was_absent(state, run.id, host)
+            && !state.absences(host).iter().any(|absence| matches!(absence, Absence::Stranded(..)))
+            && state.nodes_of(cluster).any(|other| is_serving(state, other));
+        Some(Demands { health: has_check && !is_excused, is_excused, checks })
     }
 
     fn titles(&self) -> Vec<String> {
@@ -222,6 +276,22 @@ fn pending_check(
     Some(Pending { title: format!("`{name}`"), error: error?, counters: counters.clone() })
 }
 
+/// Goes on reading the counters that a host has failed. After a rollback, one with a long interval would otherwise page for the version
+/// that is gone.
+async fn read_until_recovered(handle: Handle, host: Name, mut counters: BTreeSet<Name>) {
+    let end = Instant::now() + RECOVERY_MAX;
+    while !counters.is_empty() && Instant::now() < end {
+        sleep(NOTE_EVERY).await;
+        handle.read(|state| {
+            counters.retain(|counter| {
+                state.counter(counter).is_some_and(|counter| counter.interval > NOTE_EVERY)
+                    && host_checks::failure(state, &host, counter).is_some()
+            });
+        });
+        host_checks::request_readings(&handle, &host, counters.clone()).await;
+    }
+}
+
 fn describe(pending: &[Pending]) -> String {
     Vec::from_iter(pending.iter().map(|check| format!("{}: {}", check.title, check.error))).join("; ")
 }
@@ -230,10 +300,7 @@ fn describe(pending: &[Pending]) -> String {
 fn unchanged_hosts(state: &State, task: &Task) -> Option<Vec<Name>> {
     let run = state.run(task.run)?;
     let rollout = run.rollout.as_ref()?;
-    let mut actions = run.steps.iter().filter_map(|step| state.plan(&step.plan));
-    if !actions.any(|action| matches!(action.kind, ActionKind::Check(_)))
-        || !state.action_of(task.id)?.kind.works_on_nodes()
-    {
+    if !has_checks(state, run) || !state.action_of(task.id)?.kind.works_on_nodes() {
         return None;
     }
     let is_first = task.history.iter().all(|attempt| attempt.started.is_none());

@@ -25,7 +25,7 @@ pub(crate) async fn provide(handle: &Handle, projects: &ProjectExecutor, work: &
     Ok(())
 }
 
-fn as_missing_input(ended: Ending) -> Ending {
+pub(super) fn as_missing_input(ended: Ending) -> Ending {
     if ended.result == EndingResult::Failed {
         Ending { failure: Some(TaskFailure::MissingInput), ..ended }
     } else {

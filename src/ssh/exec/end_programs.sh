@@ -41,7 +41,7 @@ list_processes() {
         }
         # The name of a process may contain parentheses and line breaks.
         { split($0, path, "/"); sub(/.*\) /, "") }
-        NF > 20 && $1 != "Z" { parent[path[3]] = $2; group[path[3]] = $3; session[path[3]] = $4 }
+        NF > 20 && $1 != "Z" { parent[path[3]] = $2; group[path[3]] = $3; session[path[3]] = $4; ignores_int[path[3]] = int($31 / 2) % 2 }
         END {
             if (!(self in session)) exit 1
             for (n = split(sessions, list); n > 0; n--) ending[list[n]]
@@ -54,7 +54,9 @@ list_processes() {
                     if (id in found || own in spared || group[id] == outer || group[id] < 2) continue
                     is_child = parent[id] in found
                     is_in_new_session = is_child && own != session[parent[id]]
-                    if (is_in_new_session && own in has_no_input && !(own in has_reader)) continue
+                    # A shell lets its background jobs ignore SIGINT, but does not always take their input away.
+                    is_background = own in has_no_input || is_in_new_session && ignores_int[id] && !ignores_int[parent[id]]
+                    if (is_in_new_session && is_background && !(own in has_reader)) continue
                     if (is_in_new_session || parent[id] == server) ending[own]
                     if (is_child || own in ending || group[id] in known) { found[id]; alive[group[id]]; more = 1 }
                 }

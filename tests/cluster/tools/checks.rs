@@ -44,7 +44,7 @@ async fn a_version_that_breaks_a_check_reaches_one_host_and_is_rolled_back() {
     let plane = Plane::start(1).await;
     plane.apply(&nodes(&hosts));
     let put_job = |fields: &str| {
-        let step = r#"{script: 'printf %s "$version" >$RSCALER_DIR/version; printf "%s " "$version" >>$RSCALER_DIR/all'}"#;
+        let step = r#"{script: 'printf %s "$version" >$RSCALER_DIR/version; printf "%s " "$version" >>$RSCALER_DIR/all; sh $RSCALER_DIR/hook || true'}"#;
         plane.apply(&format!("{{kind: job, name: ship, cluster: web, release: true, parameters: [{{name: version}}], steps: [{step}], {fields}}}"))
     };
     let release = |version: &str, succeeds: bool, words: &str| {
@@ -70,6 +70,11 @@ async fn a_version_that_breaks_a_check_reaches_one_host_and_is_rolled_back() {
     release("no-start", false, "the health check: ");
     release("no-cart", false, "`shop`: ");
     assert_eq!(hosts.each_ref().map(|host| host.read("all").unwrap()), ["1 2 no-start 2 no-cart 2 ", "1 2 "]);
+
+    // A version that dies on the first host while the second one is being changed.
+    hosts[1].write("hook", &format!("printf no-start >{}/version; rm $0", hosts[0].dir().display()));
+    release("late", false, "`web00` has got this version in an earlier batch");
+    assert_eq!(hosts.each_ref().map(|host| host.read("version").unwrap()), ["2", "2"]);
 
     put_job("skip_checks: [shop]");
     release("no-cart", true, "passed the health check");

@@ -53,6 +53,37 @@ pub fn evaluate(handle: &Handle, host: &Name, since: Timestamp, at: Timestamp) -
     Some(HealthReading { error, counters })
 }
 
+/// The hosts of a cluster that its health check returns at `at`, from the samples after `since`. This call blocks.
+pub fn failing_hosts(handle: &Handle, cluster: &Name, since: Timestamp, at: Timestamp) -> BTreeSet<Name> {
+    let expression = handle.read(|state| {
+        state.service_of(cluster).unhealthy.filter(|_| state.acts_on_health(cluster)).map(str::to_string)
+    });
+    let failing = expression
+        .and_then(|text| returned_hosts(handle, cluster, &Query::parse(&text).ok()?, (since, at)).ok());
+    failing.unwrap_or_default()
+}
+
+fn querier_of(handle: &Handle, cluster: &Name) -> Querier {
+    Querier::new(handle.clone(), Instant::now() + TIMEOUT, Arc::default(), |_, _| true).within(cluster)
+}
+
+fn returned_hosts(
+    handle: &Handle,
+    cluster: &Name,
+    query: &Query,
+    (since, at): (Timestamp, Timestamp),
+) -> Result<BTreeSet<Name>, Box<dyn std::error::Error>> {
+    let querier = querier_of(handle, cluster);
+    // The errors of the previous version must not count.
+    let options = Options { ranges_after_ms: Some(since.0), ..querier.options() };
+    let Value::Vector(_, failing) = query.instant(&querier, at.0, &options)?.value else {
+        return Ok(BTreeSet::new());
+    };
+    Ok(handle.read(|state| {
+        failing.iter().filter_map(|(labels, _)| locate(state, labels, |own| own == cluster).0).collect()
+    }))
+}
+
 enum Verdict {
     Passed,
     Failed,
@@ -66,8 +97,7 @@ fn judge(
     (since, at): (Timestamp, Timestamp),
     counters: &mut BTreeSet<Name>,
 ) -> Result<Verdict, Box<dyn std::error::Error>> {
-    let querier =
-        Querier::new(handle.clone(), Instant::now() + TIMEOUT, Arc::default(), |_, _| true).within(cluster);
+    let querier = querier_of(handle, cluster);
     let query = Query::parse(expression)?;
     let inputs = query.inputs();
     let wanted =
@@ -75,15 +105,7 @@ fn judge(
     *counters = querier.counters_behind(&inputs, &wanted)?;
     // The freshness comes first, so that a reading that arrives meanwhile does not count without being evaluated.
     let status = querier.freshness(&inputs, &wanted)?.of_nodes.remove(host);
-    // The errors of the previous version must not count.
-    let options = Options { ranges_after_ms: Some(since.0), ..querier.options() };
-    if let Value::Vector(_, failing) = query.instant(&querier, at.0, &options)?.value
-        && handle.read(|state| {
-            failing
-                .iter()
-                .any(|(labels, _)| locate(state, labels, |own| own == cluster).0.as_ref() == Some(host))
-        })
-    {
+    if returned_hosts(handle, cluster, &query, (since, at))?.contains(host) {
         return Ok(Verdict::Failed);
     }
     let is_read = status.and_then(DataStatus::measured).is_some_and(|read| read + LOG_LAG > since);

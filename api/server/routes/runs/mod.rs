@@ -37,7 +37,6 @@ use crate::request::{Query, Request};
 use rscaler_access::{Access, On};
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
-use rscaler_types::old_wording;
 use rscaler_types::{
     Decision, List, RetryRequest, Run, RunStarted, Task, TaskState, UsedProject, Wait, read,
 };
@@ -236,9 +235,7 @@ impl RunRows {
             actions,
             projects: projects.collect(),
             alert,
-            why_held: state.why_held(run.id).map(|why| {
-                old_wording::reason(&why) + &rollout_warnings::awaited_reading(state, run).unwrap_or_default()
-            }),
+            why_held: rollout_warnings::why_held(state, run),
             wait: rscaler_state::holds::of_run(state, run.id).map(Wait::from),
             for_new_machines: super::fleet::scaling_notes::for_new_machines(state, run),
             outcome: outcomes::of(state, run),

@@ -1,6 +1,7 @@
 //! Builds the warnings that a person should see before a job changes its first host, and while it waits for one.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use rscaler_handle::Handle;
 use rscaler_model::holds::{NotBack, StepWait};
@@ -9,10 +10,12 @@ use rscaler_querier::condition::missing_metric;
 use rscaler_querier::host_checks;
 use rscaler_state::clusters::is_serving;
 use rscaler_state::{RETURN_WAIT_MAX, State, StepPreview, holds};
-use rscaler_types::PlannedStep;
+use rscaler_types::{PlannedStep, old_wording};
 
 use crate::routes::fleet::node_states::host_status;
 use crate::routes::reply::and_more;
+
+const EVALUATED_WITHIN: Duration = Duration::from_secs(15);
 
 /// Warns of unreachable hosts. The warning names only hosts that are in the plan and gives no reason, because a grant for a job may reveal
 /// nothing else about a host.
@@ -55,12 +58,19 @@ pub(super) fn last_server(state: &State, batches: &[Vec<Name>]) -> Option<String
     })
 }
 
-/// If a run waits for a host to pass the health check, returns the error of its failing probe and the time left, to follow the reason.
-pub(super) fn awaited_reading(state: &State, run: &Run) -> Option<String> {
-    let StepWait::HostNotBack(host, NotBack::NoHealthyReading) = holds::of_run(state, run.id)?.wait else {
-        return None;
+/// Why a run waits. If it is for a host to pass the health check, this adds the time left, and the error of the host's failing probe.
+pub(super) fn why_held(state: &State, run: &Run) -> Option<String> {
+    let why = old_wording::reason(&state.why_held(run.id)?);
+    let wait = holds::of_run(state, run.id).map(|report| report.wait);
+    let since = run.rollout.as_ref().and_then(|rollout| rollout.waits_since);
+    let (Some(StepWait::HostNotBack(host, NotBack::NoHealthyReading)), Some(since)) = (wait, since) else {
+        return Some(why);
     };
-    let waited = state.clock().elapsed.since(run.rollout.as_ref()?.waits_since?);
+    let waited = state.clock().elapsed.since(since);
+    // A host that has just passed its check only waits for the next evaluation.
+    if waited < EVALUATED_WITHIN && run.steps.get(run.current as usize).is_some_and(|step| step.is_inner) {
+        return None;
+    }
     let minutes = RETURN_WAIT_MAX.saturating_sub(waited).as_secs().div_ceil(60);
     let mut probes = Vec::from_iter(
         state
@@ -71,7 +81,7 @@ pub(super) fn awaited_reading(state: &State, run: &Run) -> Option<String> {
     let error = probes
         .iter()
         .find_map(|(name, _)| Some(format!("; `{name}`: {}", host_checks::failure(state, &host, name)?)));
-    Some(format!(", with {minutes} min left{}", error.unwrap_or_default()))
+    Some(format!("{why}, with {minutes} min left{}", error.unwrap_or_default()))
 }
 
 /// A condition as plain PromQL, for checks that don't depend on the numbers in it.

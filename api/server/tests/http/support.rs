@@ -334,7 +334,7 @@ steps: [{action: tidy, target: firing-node}]
 ---
 {kind: identity-provider, name: corp, issuer: "https://login.example.org", client_id: rscaler, client_secret: {secret: ops-key}, groups: {Shop: shop}}
 ---
-{kind: project, name: site, repository: "https://git.example.org/site.git", ref: main}
+{kind: project, name: site, repository: "https://git.example.org/site.git", ref: main, sync: on-request}
 ---
 {kind: ec2-profile, name: ec2, region: eu-west-1, image_id: ami-1, instance_type: t3.small}
 ---

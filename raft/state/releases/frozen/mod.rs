@@ -12,6 +12,7 @@ use super::tolerance::{self, WITNESSES_MAX};
 use super::versioned::{Rules, TODAY};
 use super::{HistoryEntry, ReleaseStatus, catch_up, history};
 use crate::State;
+use crate::balancing::drains::was_absent;
 
 pub(super) fn rules(level: u16) -> &'static Rules {
     match level {
@@ -23,6 +24,7 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 }
 
 /// The releases of two jobs may overlap. Only a rollback uses the recorded inputs, and it cancels only the releases of its own job.
+/// A host that nothing logs in to counts as dead if it fails the health check.
 const BEFORE_SAFE_RELEASES: Rules = Rules {
     shares_queue: |_, job| job.queues_by_cluster,
     overlapping_run,
@@ -31,8 +33,37 @@ const BEFORE_SAFE_RELEASES: Rules = Rules {
     is_undone_too: |_, _, _| false,
     is_failure_tolerated: |_, _, _| false,
     widen_as_job: |_, _, _| (),
+    is_unreachable: is_silent_or_unhealthy,
+    broken_by_rollback: |state, run| super::rollbacks::broken_host(state, run, |_| true),
     ..TODAY
 };
+
+/// Whether a release leaves a host out because it seems dead.
+fn is_silent_or_unhealthy(state: &State, run: &Run, cluster: &Name, host: &Name) -> bool {
+    if state.is_silent(host) {
+        return tolerance::is_silent_alone(state, cluster, host);
+    }
+    // Without a login, a failed health check is the only sign that a host has died.
+    state.is_unhealthy(host)
+        && state.last_login(host).is_none()
+        && !state.application_answers(host)
+        && !may_cause_or_fix_failure(state, run, host)
+        && state
+            .nodes_of(cluster)
+            .take(WITNESSES_MAX)
+            .any(|other| state.is_in_service(other) && !state.is_unhealthy(other))
+}
+
+/// Whether a release has changed an unhealthy host, or began while that host had to serve because no better one could.
+/// A fix for a fault of all hosts must not leave out the others once the first has recovered.
+fn may_cause_or_fix_failure(state: &State, run: &Run, host: &Name) -> bool {
+    if state.has_worked_on(run, run.steps.len() as u32, host) {
+        return true;
+    }
+    let failed_before_run =
+        state.balancing.host(host).health_gate.is_some_and(|(_, since)| since <= run.created);
+    failed_before_run && tolerance::has_begun(state, run) && !was_absent(state, run.id, host)
+}
 
 fn overlapping_run(state: &State, own: &Queued<'_>, ignored: &[RunId]) -> Option<ReleaseConflict> {
     let overlapping = competitors(state, own).filter(|(run, other)| {

@@ -59,15 +59,18 @@ pub fn may_overwrite(state: &State, release: &Release, other: &Release) -> bool 
 fn choose(state: &State, cluster: &Name, only: Option<&Name>) -> Result<u64, NoPrevious> {
     let mut history = releases::history(state, cluster);
     history.retain(|entry| only.is_none_or(|job| entry.release.job == *job));
-    let chosen = state.open_releases(cluster).filter(|run| only.is_none_or(|only| job_of(run) == Some(only)));
-    let changes = chosen.filter(|run| is_change(state, cluster, run));
-    let open = Vec::from_iter(changes);
+    let open = Vec::from_iter(state.open_releases(cluster).filter(|run| {
+        let is_chosen = only.is_none_or(|only| job_of(run) == Some(only));
+        // A rollback cancels the releases of other jobs only if they have changed hosts.
+        if is_chosen { is_change(state, cluster, run) } else { has_changed_hosts(state, cluster, run) }
+    }));
     if let Some(run) = open.iter().find(|run| is_rollback(run)) {
         return Err(NoPrevious::AlreadyRollingBack { run: run.id, cluster: cluster.clone() });
     }
     let at_work = open.iter().min_by_key(|run| run.id).and_then(|run| job_of(run));
-    let job = at_work.or(history.first().map(|newest| &newest.release.job));
-    let wanted = job.and_then(|job| releases::wanted(state, cluster, job));
+    let newest = history.first().map(|newest| &newest.release.job);
+    let wanted =
+        only.or(at_work).into_iter().chain(newest).find_map(|job| releases::wanted(state, cluster, job));
     let wanted = wanted.ok_or(NoPrevious::NoEarlierRelease)?;
     if is_from_backup(state, cluster, wanted) {
         return Err(NoPrevious::Restored);

@@ -27,6 +27,9 @@ const BEFORE_STRICT_ACTIONS: Rules = Rules {
     selects_within: super::jobs::narrowing::matches_within,
     escaping_step: |_, _, _| None,
     approval_without_hosts: |_, _| None,
+    batch_to_drain: |state, waiting, size, is_canary| {
+        super::rollouts::last_host::batch_to_drain(state, waiting, size, is_canary, |_, _| false)
+    },
     repairs: |_, step| step.when.is_after_trouble(),
     unrepaired: |_| HostState::Unverified,
     refused_field: |state, action, run| {

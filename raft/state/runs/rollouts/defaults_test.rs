@@ -51,6 +51,21 @@ fn a_host_that_fails_its_check_is_rolled_back_without_a_check() {
 }
 
 #[test]
+fn a_step_with_when_failed_runs_once_after_a_failed_check_wherever_it_stands() {
+    for has_later_step in [false, true] {
+        let mut driver = checked();
+        edit_release(&mut driver, |job| {
+            job.steps.push(step("undo", Target::Cluster, |options| options.when = When::Failed));
+            job.steps.extend(has_later_step.then(|| on_hosts("install")));
+        });
+        start_release(&mut driver, "2");
+        work_except(&mut driver, "check");
+        fail(&mut driver, "check");
+        assert_eq!(only(&finish(&mut driver), "undo"), ["a: undo 2"]);
+    }
+}
+
+#[test]
 fn a_step_after_a_failure_returns_its_host_only_if_it_repairs() {
     for (repairs, serving) in [(false, vec!["b", "c"]), (true, vec!["a", "b", "c"])] {
         let mut driver = released(DRAINED);
@@ -143,6 +158,9 @@ fn a_rollback_cancels_the_release_of_another_job_that_has_changed_hosts() {
     put_hotfix(&mut driver);
     let hotfix = start(&mut driver, start_job("hotfix", |_| ()));
     work_except(&mut driver, "b: patch");
+    for only in [None, Some(&name("release"))] {
+        assert_eq!(previous_release(&driver.state, &name("web"), only), Ok(1));
+    }
     reuse_first_release(&mut driver, "web", SourceKind::Rollback);
     assert!(driver.state.run(hotfix).unwrap().cancel_requested);
 }

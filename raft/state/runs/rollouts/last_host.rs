@@ -18,13 +18,15 @@ pub(in crate::runs) fn batch_to_drain(
     mut waiting: Vec<Name>,
     size: usize,
     is_canary: bool,
+    is_needed: fn(&State, &Name) -> bool,
 ) -> Vec<Name> {
     // Hosts that do not serve come first: draining them costs no capacity, and they may serve again afterwards. For a canary batch,
-    // serving hosts come first, because the others would prove nothing.
+    // serving hosts come first, because the others would prove nothing. A failing host that the balancers still need can leave only
+    // once another serves.
     waiting.sort_by_cached_key(|host| {
         let is_serving = is_serving(state, host);
         let is_read = is_serving || !verdict::has_failing_reading(state, host);
-        (is_unreachable(state, host), is_serving != is_canary, is_read)
+        (is_unreachable(state, host), is_serving != is_canary, is_needed(state, host), is_read)
     });
     let later = waiting.split_off(size.min(waiting.len()));
     let mut batch = waiting;

@@ -35,7 +35,9 @@ impl State {
         let step = &run.steps[index as usize];
         let when = step.when;
         let is_rollback = versioned::repairs(self, step);
-        let is_check = step.is_inner;
+        // A check may come after the steps with `when: failed`, which then need a batch of their own.
+        let mut earlier = run.steps[..index as usize].iter().filter(|other| other.part != StepPart::Once);
+        let is_late = step.is_inner && earlier.any(|other| other.when == When::Failed);
         let is_optional = step.on_failure == OnFailure::Continue;
         let is_cancelled = run.cancel_requested || rollout.stop.is_some();
         let Some(action) = self.plan(&step.plan) else { return };
@@ -77,8 +79,7 @@ impl State {
                     _ => {}
                 }
             });
-            if has_failed && is_check {
-                // The steps with `when: failed` may come before the check.
+            if has_failed && is_late {
                 self.fail_host_late(id, &node);
             } else if has_failed {
                 self.fail_host(id, &node);

@@ -210,7 +210,7 @@ async fn each_target_must_match_a_grant_for_a_job_and_a_cluster() {
         (json!({"node": "$version"}), 403),
         (json!({"labels": "role=cache"}), 403),
     ] {
-        let steps = json!({"steps": [{"script": "install"}, {"script": "flush", "target": target, "on_rollback": "skip"}]});
+        let steps = json!({"steps": [{"script": "install"}, {"script": "flush", "target": target, "runs": "once", "on_rollback": "skip"}]});
         expect(&fixture, ADMIN, vec![("PATCH jobs/ship", steps, 200)]).await;
         expect(&fixture, &ci, vec![("POST jobs/ship/plan", release_of("web01", "live"), status)]).await;
     }
