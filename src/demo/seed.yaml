@@ -111,6 +111,9 @@ cluster: web
 parameters: [{name: version, default: "1.2"}]
 release: true
 batch: 1
+# The demo has no load balancer, and its alerts must not wait for the release.
+drain: false
+checks: false
 steps:
   - script: |
       # install

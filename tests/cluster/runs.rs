@@ -83,13 +83,14 @@ async fn nodes_are_chosen_their_output_is_grouped_and_failures_are_repeated() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_run_warns_of_a_program_in_the_background_that_will_lose_its_output() {
-    let (plane, _host) = fleet(1).await;
-    for (script, is_warned) in [("sleep 600 & echo started", true), ("sleep 600 >/dev/null 2>&1 &", false)] {
-        let output = plane.cli(&["run", "--node", "db01", "--", script]);
-        assert!(output.status.success(), "{output:?}");
-        assert_eq!(String::from_utf8_lossy(&output.stderr).contains("background"), is_warned, "{output:?}");
-    }
+async fn a_program_in_the_background_may_print_after_its_run() {
+    let (plane, host) = fleet(1).await;
+    let script = "cd $RSCALER_DIR; (for _ in $(seq 600); do [ -e go ] && break; sleep 0.1; done; seq 99999 && echo yes >alive) &";
+    plane.cli_ok(&["run", "--node", "db01", "--", script]);
+    host.write("go", "");
+    let alive = || async { host.read("alive").ok_or("it has not printed") };
+    rscaler_test_support::wait::until("the program to go on", rscaler_test_support::plane::STARTING, alive)
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

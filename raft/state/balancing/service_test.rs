@@ -206,10 +206,11 @@ fn a_release_leaves_out_a_host_that_is_known_to_be_dead_but_none_that_has_answer
     let mut driver = hosts(&["a", "b", "c"]);
     log_in(&mut driver, "c", "hourly", false);
     log_in(&mut driver, "c", "login", true);
-    read(&mut driver, Purpose::Unhealthy, &[("b", 0.0)]);
+    log_in(&mut driver, "b", "login", false);
     let run = start_release(&mut driver, "2");
     assert_eq!(only(&work(&mut driver, "b: install"), "install"), ["a: install 2", "c: install 2"]);
     assert_eq!(driver.run_state(run), RunState::Succeeded);
+    log_in(&mut driver, "b", "login", true);
     assert_eq!(only(&work(&mut driver, "nothing"), "install"), ["b: install 2"]);
 }
 

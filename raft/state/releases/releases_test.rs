@@ -149,19 +149,17 @@ fn a_host_that_was_out_of_service_stops_no_release() {
 }
 
 #[test]
-fn a_rollout_leaves_out_an_unread_unhealthy_host_unless_all_were_unhealthy() {
+fn a_rollout_tries_a_host_that_only_fails_the_health_check() {
     let all = [("a", 0.0), ("b", 0.0)];
-    for (unhealthy_at_start, is_left_out) in [(&all[..], false), (&all[1..], true), (&all[..0], true)] {
+    for unhealthy_at_start in [&all[..], &all[1..], &all[..0]] {
         let mut driver = hosts(&["a", "b"]);
         edit_job(&mut driver, |job| (job.pace, job.steps) = (Some(ONE_BY_ONE), vec![on_hosts("install")]));
         read(&mut driver, Purpose::Unhealthy, unhealthy_at_start);
         let run = start_release(&mut driver, "2");
         work(&mut driver, "install");
         read(&mut driver, Purpose::Unhealthy, &[("b", 0.0)]);
-        work(&mut driver, "nothing");
+        assert!(work(&mut driver, "nothing").contains(&"b: install 2".to_string()), "{unhealthy_at_start:?}");
         assert_eq!(driver.run_state(run), RunState::Succeeded);
-        let left_out = &driver.state.run(run).unwrap().left_out;
-        assert_eq!(left_out.len(), usize::from(is_left_out), "{unhealthy_at_start:?}");
     }
 }
 

@@ -124,6 +124,7 @@ pub(super) mod tests {
     fn headings(tasks: &[(u32, Option<&str>)]) -> Vec<String> {
         let tasks = Vec::from_iter((1..).zip(tasks).map(|(id, (step, node))| task(id, *step, json!(node))));
         let mut run = rollout();
+        run.steps[2].repairs = true;
         tasks.iter().for_each(|task| run.steps[task.step as usize].tasks.push(task.id));
         let mut headings = Headings::default();
         // A follower sees a task more than once.

@@ -35,6 +35,7 @@ list_processes() {
     } | awk -v server="$server" -v self="$$" -v outer="$outer" -v sessions="$sessions" -v groups="$groups" '
         /^l/ {
             split(substr($0, index($0, "/proc/")), path, "/")
+            shows_streams[path[3]]
             if (path[5] ~ /^0 /) { if (/ -> \/dev\/null$/) has_no_input[path[3]] }
             else if (/ -> (pipe:|socket:|\/dev\/pts\/)/) has_reader[path[3]]
             next
@@ -55,7 +56,7 @@ list_processes() {
                     is_child = parent[id] in found
                     is_in_new_session = is_child && own != session[parent[id]]
                     # A shell lets its background jobs ignore SIGINT, but does not always take their input away.
-                    is_background = own in has_no_input || is_in_new_session && ignores_int[id] && !ignores_int[parent[id]]
+                    is_background = own in has_no_input || id in shows_streams && ignores_int[id] && !ignores_int[parent[id]]
                     if (is_in_new_session && is_background && !(own in has_reader)) continue
                     if (is_in_new_session || parent[id] == server) ending[own]
                     if (is_child || own in ending || group[id] in known) { found[id]; alive[group[id]]; more = 1 }

@@ -87,16 +87,23 @@ pub(super) fn lost(path: &str, then: &Value, now: &Value) -> Vec<String> {
     match (then, now) {
         _ if then == now => Vec::new(),
         (Value::Object(fields), Value::Object(_)) => {
-            let is_migrated = has_got_keep_labels(then, now);
+            let is_migrated = is_upgraded(then, now);
             let kept =
                 fields.iter().filter(|(name, _)| !is_migrated || *name != "version" && *name != "updated");
             kept.flat_map(|(name, then)| lost(&format!("{path}/{name}"), then, &now[name])).collect()
         }
-        // The creation of an action lists all its fields, and so also the new one.
-        (Value::Array(_), Value::Array(changes))
-            if path.ends_with("/changes") && changes.iter().any(is_of_strict) =>
+        // The creation of an object lists all its fields, and so also those that now spell out an old default.
+        (Value::Array(fields), Value::Array(changes))
+            if (path.ends_with("/changes") || path.ends_with("/diff")) && fields.len() < changes.len() =>
         {
-            lost(path, then, &changes.iter().filter(|change| !is_of_strict(change)).cloned().collect())
+            let others =
+                changes.iter().filter(|change| !is_of_old_default(change) || fields.contains(change));
+            let others = Vec::from_iter(others.cloned());
+            if others.len() == fields.len() {
+                lost(path, then, &others.into())
+            } else {
+                vec![format!("{path} was {then}, and is {now}")]
+            }
         }
         (Value::Array(then), Value::Array(now))
             if path.ends_with("/items") || path.ends_with("/timeline") =>
@@ -127,22 +134,24 @@ pub(super) fn lost(path: &str, then: &Value, now: &Value) -> Vec<String> {
     }
 }
 
-fn is_of_strict(change: &Value) -> bool {
-    change["pointer"] == "/strict" && (change["before"] == false || change["after"] == false)
+fn is_of_old_default(change: &Value) -> bool {
+    let defaults =
+        json!({"/strict": false, "/batch": "none", "/rollback": "none", "/drain": false, "/checks": false});
+    let default = defaults.get(change["pointer"].as_str().unwrap_or_default());
+    default.is_some_and(|default| change["before"] == *default || change["after"] == *default)
 }
 
-/// Whether this is a cluster that the upgrade has edited once, to list the labels of its inventory.
-fn has_got_keep_labels(then: &Value, now: &Value) -> bool {
+/// Whether the upgrade has edited this object once: a cluster to list the labels of its inventory, or a release to write out its meaning.
+fn is_upgraded(then: &Value, now: &Value) -> bool {
     let follow = &then["follow"];
-    follow.is_object()
-        && follow["keep_labels"].is_null()
+    (follow.is_object() && follow["keep_labels"].is_null() || then["release"] == true)
         && then["version"].as_u64().map(|old| old + 1) == now["version"].as_u64()
 }
 
 /// Most items of a list differ in their id, name or time. This is much cheaper than describing all their differences.
 fn has_numbers_and_strings_of(then: &Value, now: &Value) -> bool {
     let mut fields = then.as_object().into_iter().flatten();
-    has_got_keep_labels(then, now)
+    is_upgraded(then, now)
         || fields.all(|(name, value)| !(value.is_number() || value.is_string()) || *value == now[name])
 }
 

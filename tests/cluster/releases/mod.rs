@@ -82,6 +82,15 @@ fn beyond_safe_defaults(change: &Value) -> Option<Value> {
         json!(["/timeout", "5m", null]),
         json!(["/max_failures", "100%", "0%"]),
         json!(["/missed", "once", "recent"]),
+        json!(["/batch", "none", "25%"]),
+        json!(["/canary", null, 1]),
+        json!(["/checks", false, true]),
+        json!(["/checks", null, true]),
+        json!(["/drain", false, true]),
+        json!(["/drain", null, true]),
+        json!(["/overlap", "queue", "queue-by-cluster"]),
+        json!(["/rollback", "none", "previous"]),
+        json!(["/sync", "on-request", "each-release"]),
     ];
     let all = change["diff"].as_array().cloned().unwrap_or_default();
     let mut others = all.clone();
@@ -154,7 +163,8 @@ impl Release {
         assert_eq!(Vec::from_iter(changes.iter().filter_map(beyond_safe_defaults)), self.changed_defaults());
         if let Some(yaml) = &self.more_documents {
             let file = plane.path("recorded.yaml");
-            std::fs::write(&file, yaml).unwrap();
+            // The changelog asks for `on_rollback` in such a step. The upgrade has written this value, so the file changes nothing with it.
+            std::fs::write(&file, yaml.replace("-inputs1}}", "-inputs1}, on_rollback: skip}")).unwrap();
             let report = plane.cli_json(&["apply", "--dry-run", "-f", file.to_str().unwrap()]);
             let changes = report["changes"].as_array().unwrap();
             assert_eq!(changes.len(), yaml.matches("\n- ").count(), "{report}");

@@ -212,7 +212,7 @@ async fn a_script_reaches_no_host_that_is_unknown_ambiguous_or_beyond_the_rights
     // Not even an admin's script leaves the run's cluster, unless a label of the cluster names the host.
     fleet.define(CHOOSING, &["hop:db00"]);
     for (label, reaches) in [("database=db00", true), ("database=none", false)] {
-        plane.cli_ok(&["label", "cluster", "web", label]);
+        plane.cli_ok(&["label", "cluster", "web", label, "--overwrite"]);
         let output = text(&plane.cli(&ON_WEB));
         assert_eq!(fleet.take_arrived().map(|files| !files.is_empty()), [false, false, reaches], "{output}");
         assert_eq!(output.contains("`db00` is outside it"), !reaches, "{output}");

@@ -265,7 +265,7 @@ test("a URL becomes the cluster's health check, which a job then waits for", asy
   expect((await stored("clusters/web")).health).toBeUndefined();
   await useUrl(url);
   await expect(dialog).toBeHidden();
-  await page.getByRole("checkbox", { name: "It is a release" }).check();
+  await page.getByRole("switch", { name: "It is a release" }).check({ force: true });
   await expect(page.getByRole("region", { name: "Pace" })).toContainText(url);
   await shot(page, "release-form");
   await page.getByRole("button", { name: "Create job" }).click();
