@@ -204,6 +204,7 @@ fn a_silence_grows_although_its_failures_are_reported_only_now_and_then() {
 #[test]
 fn a_release_leaves_out_a_host_that_is_known_to_be_dead_but_none_that_has_answered_since() {
     let mut driver = hosts(&["a", "b", "c"]);
+    log_in(&mut driver, "a", "login", true);
     log_in(&mut driver, "c", "hourly", false);
     log_in(&mut driver, "c", "login", true);
     log_in(&mut driver, "b", "login", false);

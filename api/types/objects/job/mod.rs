@@ -312,7 +312,9 @@ impl Document for Job {
 }
 
 fn show_step(step: &rscaler_model::Step, job: &rscaler_model::Job) -> Step {
-    let is_default = step.target == Target::Cluster && defaults_to_cluster(step, job.pace);
+    // A release shows the target of an action with any `batch`, so a change of that field doesn't seem to change its steps.
+    let pace = job.pace.filter(|_| !job.is_release);
+    let is_default = step.target == Target::Cluster && defaults_to_cluster(step, pace);
     let mut shown = Step::from(step);
     if job.is_release && shown.verify.is_some() {
         shown.strict.get_or_insert(false);
