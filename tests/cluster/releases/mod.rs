@@ -95,6 +95,16 @@ fn beyond_safe_defaults(change: &Value) -> Option<Value> {
     let all = change["diff"].as_array().cloned().unwrap_or_default();
     let mut others = all.clone();
     others.retain(|field| !defaults.contains(&json!([field["pointer"], field["before"], field["after"]])));
+    let with_strict_checks = |steps: &Value| {
+        let mut steps = steps.clone();
+        for check in steps.as_array_mut().into_iter().flatten().filter(|step| step["verify"].is_string()) {
+            check["strict"] = json!(true);
+        }
+        steps
+    };
+    others.retain(|field| {
+        field["pointer"] != "/steps" || with_strict_checks(&field["before"]) != field["after"]
+    });
     others.retain(|field| field["pointer"] != "/follow/keep_labels" || !field["after"].is_null());
     let is_explained = change["effect"] == "unchanged" || !all.is_empty() && others.is_empty();
     (!is_explained).then(|| json!([change["name"], others]))
@@ -151,7 +161,7 @@ impl Release {
     }
 
     /// Checks what no answer shows: sealed values, passwords and tokens, and that the interrupted task does not run again.
-    async fn works_in(&self, plane: &mut Plane) {
+    async fn works_in(&self, plane: &mut Plane, are_all_upgraded: bool) {
         let mut documents = self.documents.clone();
         // A password from a file was stored as an encrypted copy, which an export shows in this way.
         for document in documents.iter_mut().filter(|document| document["password"].get("file").is_some()) {
@@ -163,12 +173,14 @@ impl Release {
         assert_eq!(Vec::from_iter(changes.iter().filter_map(beyond_safe_defaults)), self.changed_defaults());
         if let Some(yaml) = &self.more_documents {
             let file = plane.path("recorded.yaml");
-            // The changelog asks for `on_rollback` in such a step. The upgrade has written this value, so the file changes nothing with it.
+            // The changelog asks for `on_rollback` in such a step. The upgrade of the last peer writes this value into the stored job.
             std::fs::write(&file, yaml.replace("-inputs1}}", "-inputs1}, on_rollback: skip}")).unwrap();
             let report = plane.cli_json(&["apply", "--dry-run", "-f", file.to_str().unwrap()]);
             let changes = report["changes"].as_array().unwrap();
             assert_eq!(changes.len(), yaml.matches("\n- ").count(), "{report}");
-            assert_eq!(changes.iter().find_map(beyond_safe_defaults), None);
+            let mut others = changes.iter().filter_map(beyond_safe_defaults);
+            let awaits_upgrade = |name: &str| !are_all_upgraded && name.ends_with("-guessed");
+            assert_eq!(others.find(|change| !change[0].as_str().is_some_and(awaits_upgrade)), None);
         }
         for user in ["ada", "bob"] {
             plane.post("login", json!({"user": user, "password": self.password})).await.unwrap();
@@ -254,7 +266,7 @@ impl Release {
         plane.ready(0).await;
         plane.ready(1).await;
         self.is_served_by(&plane, 0).await;
-        self.works_in(&mut plane).await;
+        self.works_in(&mut plane, false).await;
         plane.apply("{kind: cluster, name: today}");
         plane.peers[2].restart();
         plane.ready(2).await;
@@ -289,7 +301,7 @@ impl Release {
         for place in 0..4 {
             self.is_served_by(&plane, place).await;
         }
-        self.works_in(&mut plane).await;
+        self.works_in(&mut plane, true).await;
         self.plans_are_the_same_in(&plane).await;
         self.refusals_are_repeated_in(&plane).await;
 
@@ -320,7 +332,7 @@ impl Release {
             ]);
         }
         self.is_served_by(&plane, 0).await;
-        self.works_in(&mut plane).await;
+        self.works_in(&mut plane, true).await;
         self.plans_are_the_same_in(&plane).await;
         assert_eq!(plane.peers[0].stop(), Some(0));
         plane.peers[0].restart();
@@ -401,7 +413,7 @@ async fn a_peer_of_the_first_release_keeps_its_data_while_it_waits_for_others_an
     plane.ready(1).await;
     plane.cli_ok(&["resume"]);
     release.is_served_by(&plane, 1).await;
-    release.works_in(&mut plane).await;
+    release.works_in(&mut plane, true).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
