@@ -255,8 +255,8 @@ async fn records_say_what_was_run_by_whom_and_from_where() {
         assert!(mistyped.status.success() && is_warned, "{list}: {mistyped:?}");
     }
     assert_eq!(stderr(&plane.cli(&["runs", "list", "--action", "tidy"])), "none\n");
-    let reboots = plane.cli(&["run", "--cluster", "web", "--batch", "1", "--dry-run", "--", "reboot"]);
-    assert!(stderr(&reboots).contains("{reboot: true}"), "{reboots:?}");
+    let reboots = plane.cli(&["run", "--cluster", "web", "--batch", "1", "--detach", "--", "reboot"]);
+    assert!(!reboots.status.success() && stderr(&reboots).contains("{reboot: true}"), "{reboots:?}");
     for (causes, is_listed) in [("person,webhook", true), ("scaling", false)] {
         assert_eq!(plane.cli_ok(&["runs", "list", "--cause", causes]).contains("uptime"), is_listed);
     }

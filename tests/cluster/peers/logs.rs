@@ -16,7 +16,7 @@ const OBJECTS: &str = r#"
 - {kind: counter, name: locks, type: push, clusters: [web]}
 - {kind: action, name: page, type: webhook, url: "http://RECEIVER/swordfish", retry: {attempts: 2, backoff: 1s}}
 - {kind: trigger, name: locked, cluster: web, for: 0s, per: node, notify: [page], group_wait: 0s, when: [{counter: locks, op: ">", threshold: 4}]}
-- {kind: job, name: release, cluster: web, batch: 1, steps: [{script: "echo swordfish >&2; exit 3"}, {script: exit 4, when: failed}]}
+- {kind: job, name: release, cluster: web, batch: 1, steps: [{script: "echo swordfish >&2; exit 3"}, {script: exit 4, when: failed, repairs: true}]}
 "#;
 
 /// The lines of all peers, each with the fields of its span.
