@@ -8,7 +8,7 @@ use rscaler_command::Command;
 use rscaler_handle::Handle;
 use rscaler_model::{Actor, Kind, Name, Timestamp};
 use rscaler_querier::Querier;
-use rscaler_querier::host_checks::{self, health};
+use rscaler_querier::host_checks::health;
 use rscaler_state::{Absence, Expressions, State};
 use tokio::task::{AbortHandle, JoinError, JoinSet};
 use tracing::{debug, error, instrument};
@@ -112,20 +112,6 @@ fn awaited_hosts(state: &State, cluster: &Name) -> Vec<Name> {
     hosts
 }
 
-/// Has the health check's counters read on the awaited hosts, whatever their interval.
-async fn read_awaited_hosts(handle: &Handle, cluster: &Name, at: Timestamp) {
-    let hosts = handle.read(|state| awaited_hosts(state, cluster));
-    let Some(first) = hosts.first().cloned() else { return };
-    let reading = tokio::task::spawn_blocking({
-        let handle = handle.clone();
-        move || health::evaluate(&handle, &first, at, at)
-    });
-    let Ok(Some(reading)) = reading.await else { return };
-    for host in &hosts {
-        host_checks::request_readings(handle, host, reading.counters.clone()).await;
-    }
-}
-
 /// Evaluates a policy and submits the results. A failure is ignored, because the state notices that the policy's readings are old.
 #[instrument(name = "evaluation", level = "error", skip_all, fields(%cluster))]
 async fn evaluate(
@@ -145,7 +131,8 @@ async fn evaluate(
     if let Err(error) = answer {
         debug!(%error, "the readings of a scaling policy were not taken");
     }
-    read_awaited_hosts(&handle, &cluster, at).await;
+    let awaited = handle.read(|state| awaited_hosts(state, &cluster));
+    health::request_readings(&handle, &awaited, at).await;
 }
 
 /// Evaluates the expressions, and returns the command that reports their results. It blocks for at most [`TIMEOUT`].

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rscaler_handle::Handle;
 use rscaler_model::{ActionKind, HostState, Name, Run, Task, Timestamp};
-use rscaler_querier::host_checks::{self, health};
+use rscaler_querier::host_checks::health;
 use rscaler_state::{State, was_absent};
 use tokio::time::sleep;
 
@@ -67,16 +67,9 @@ impl EarlierHosts {
     }
 
     async fn read(&self, handle: &Handle, hosts: impl Iterator<Item = &Name>) {
-        let hosts = Vec::from_iter(hosts.take(READ_MAX).filter(|_| self.reads).cloned());
-        let Some(first) = hosts.first().cloned() else { return };
-        let (own, now) = (handle.clone(), handle.read(|state| state.clock().wall));
-        let Ok(Some(reading)) =
-            tokio::task::spawn_blocking(move || health::evaluate(&own, &first, now, now)).await
-        else {
-            return;
-        };
-        for host in &hosts {
-            host_checks::request_readings(handle, host, reading.counters.clone()).await;
+        if self.reads {
+            let hosts = Vec::from_iter(hosts.take(READ_MAX).cloned());
+            health::request_readings(handle, &hosts, handle.read(|state| state.clock().wall)).await;
         }
     }
 

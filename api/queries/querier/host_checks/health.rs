@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use rscaler_handle::Handle;
 use rscaler_model::{DataStatus, Name, Timestamp};
 use rscaler_promql::{Options, Query, Value};
+use rscaler_state::State;
 
 use crate::Querier;
 use crate::measured::{FreshnessQuery, FreshnessRule, LOG_LAG};
@@ -27,8 +28,7 @@ pub struct HealthReading {
 pub fn evaluate(handle: &Handle, host: &Name, since: Timestamp, at: Timestamp) -> Option<HealthReading> {
     let (cluster, expression) = handle.read(|state| {
         let cluster = &state.node(host)?.cluster;
-        let expression = state.service_of(cluster).unhealthy.filter(|_| state.acts_on_health(cluster))?;
-        Some((cluster.clone(), expression.to_string()))
+        Some((cluster.clone(), expression_of(state, cluster)?))
     })?;
     let mut counters = BTreeSet::new();
     let judged = judge(handle, (&cluster, host), &expression, (since, at), &mut counters);
@@ -55,12 +55,26 @@ pub fn evaluate(handle: &Handle, host: &Name, since: Timestamp, at: Timestamp) -
 
 /// The hosts of a cluster that its health check returns at `at`, from the samples after `since`. This call blocks.
 pub fn failing_hosts(handle: &Handle, cluster: &Name, since: Timestamp, at: Timestamp) -> BTreeSet<Name> {
-    let expression = handle.read(|state| {
-        state.service_of(cluster).unhealthy.filter(|_| state.acts_on_health(cluster)).map(str::to_string)
-    });
+    let expression = handle.read(|state| expression_of(state, cluster));
     let failing = expression
         .and_then(|text| returned_hosts(handle, cluster, &Query::parse(&text).ok()?, (since, at)).ok());
     failing.unwrap_or_default()
+}
+
+/// Has the counters of the health check read on these hosts of one cluster now, whatever their interval.
+pub async fn request_readings(handle: &Handle, hosts: &[Name], at: Timestamp) {
+    let Some(first) = hosts.first().cloned() else { return };
+    let own = handle.clone();
+    let Ok(Some(reading)) = tokio::task::spawn_blocking(move || evaluate(&own, &first, at, at)).await else {
+        return;
+    };
+    for host in hosts {
+        super::request_readings(handle, host, reading.counters.clone()).await;
+    }
+}
+
+fn expression_of(state: &State, cluster: &Name) -> Option<String> {
+    if state.acts_on_health(cluster) { state.service_of(cluster).unhealthy.map(str::to_string) } else { None }
 }
 
 fn querier_of(handle: &Handle, cluster: &Name) -> Querier {
