@@ -1,4 +1,4 @@
-# Gives nginx an upstream with the members of a cluster. See docs/guides/load-balancers.md.
+# Makes the members of a cluster the servers of an upstream of nginx. See docs/guides/load-balancers.md.
 # The block `http` of nginx.conf must include conf.d/*.conf, as it does in Debian's package.
 kind: action
 name: nginx
@@ -8,8 +8,9 @@ strict: false
 sudo: true
 timeout: 5m
 parameters:
-  - {name: upstream, description: The name of the upstream, required: true, pattern: '[a-z0-9-]+'}
+  - {name: upstream, description: The name of the upstream, required: true, pattern: '[A-Za-z0-9_][A-Za-z0-9_.-]*'}
   - {name: port, description: The port of the application, default: "8080", pattern: '[0-9]+'}
+  - {name: server_options, description: 'The options of each server. {node} stands for its name', default: "", pattern: '[^;#]*'}
   - {name: drain, description: How many seconds old requests may take, default: "60", pattern: '[0-9]+'}
   - {name: directory, default: /etc/nginx}
   - {name: pid_file, default: /run/nginx.pid}
@@ -40,23 +41,72 @@ script: |
   flock 9
 
   file=upstream-$upstream.conf
-  {
-      echo "upstream $upstream {"
-      echo "    least_conn;"
-      echo "$RSCALER_MEMBERS" | while read -r name address; do
-          case $address in *:*) address="[$address]" ;; esac
-          [ -z "$name" ] || echo "    server $address:$port;    # $name"
-      done
-      # nginx refuses an upstream without servers. With this one it answers 502.
-      [ -n "$RSCALER_MEMBERS" ] || echo "    server 127.0.0.1:1 down;"
-      echo "}"
-  } >"$file.new"
+  [ -f "$file" ] || { echo "$PWD/$file does not exist: create it with 'upstream $upstream'." >&2; exit 1; }
 
+  # Prints a file with the new servers, and writes the options of its old ones to .$file.options.
+  # nginx refuses an upstream without servers. With one that is down, it answers 502.
+  rewrite() { upstream=$upstream found=.$file.options servers=${servers:-    server 127.0.0.1:1 down;} server_options=${server_options:-} awk '
+      BEGIN { printf "" >ENVIRON["found"] }
+      function note_options(text) {
+          gsub(/#[^\n]*|;$/, "", text); gsub(/[ \t\r\n]+/, " ", text); sub(/^server [^ ]+ ?/, "", text); sub(/ $/, "", text)
+          if (" " text " " !~ / down /) print text >ENVIRON["found"]
+      }
+      function print_servers() { if (!is_printed++) printf "\n%s", ENVIRON["servers"] }
+      { rest = rest $0 "\n" }
+      END {
+          # A statement ends with ; { or }, outside comments, quotes and ${variables}. It begins with the comments before it.
+          while (match(rest, /^([^;{}"\047#]|[$][{][^}]*[}]|"[^"]*"|\047[^\047]*\047|#[^\n]*\n)*[;{}]/)) {
+              statement = substr(rest, 1, RLENGTH); rest = substr(rest, RLENGTH + 1)
+              match(statement, /^([ \t\r\n]|#[^\n]*\n)*/)
+              comments = substr(statement, 1, RLENGTH); text = substr(statement, RLENGTH + 1)
+              split(text, words, /[ \t\r\n;{"\047]+/)
+              # A backup server, such as a maintenance page, belongs to the upstream and not to the cluster.
+              is_member = is_inside && words[1] == "server" && (text !~ /[ \t]backup[ \t;]/ || ENVIRON["server_options"] ~ /backup/)
+              if (is_member) note_options(text)
+              if (is_member || is_inside && text == "}" && !is_printed) {
+                  sub(/[ \t\r\n]*$/, "", comments); printf "%s", comments
+                  print_servers()
+                  if (is_member) sub(/^[ \t]*(#[^\n]*)?/, "", rest); else rest = text rest
+                  if (rest !~ /^\r?\n/) rest = "\n" rest
+                  continue
+              }
+              if (text ~ /[{}]$/) is_inside = words[1] == "upstream" && words[2] == ENVIRON["upstream"]
+              printf "%s", statement
+          }
+          printf "%s", rest
+          if (!is_printed) { print FILENAME " has no \047upstream " ENVIRON["upstream"] "\047." >"/dev/stderr"; exit 1 }
+      }' "$1"; }
+  # Without the parameter, the servers get the options that they had before the first list. Later edits may be mistakes.
+  if [ -e ".$file.original" ]; then original=.$file.original; else original=$file; fi
+  if [ -z "${server_options:-}" ]; then
+      rewrite "$original" >/dev/null
+      [ "$(sort -u ".$file.options" | wc -l)" -le 1 ] || { echo "The servers in $original have different options: give server_options." >&2; exit 1; }
+      server_options=$(sort -u ".$file.options")
+  fi
+
+  # nginx refuses its whole configuration if one name does not resolve. So the file gets addresses, which can block no later reload.
+  addresses_of() {
+      case $1 in *:*) echo "$1" ;; *[!0-9.]*) getent ahosts "$1" | awk '!seen[$1]++ { print $1 }' ;; *) echo "$1" ;; esac
+  }
+  servers=$(echo "$RSCALER_MEMBERS" | while read -r name host; do
+      addresses=$(addresses_of "$host")
+      [ -z "$name" ] || [ -n "$addresses" ] || echo "$name gets no requests, because $host does not resolve." >&2
+      options=$(printf '%s' "${server_options:+ $server_options}" | sed "s/{node}/$name/g")
+      for address in $addresses; do
+          case $address in *:*) address="[$address]" ;; esac
+          echo "    server $address:$port$options;    # $name"
+      done
+  done)
+  [ -n "$servers" ] || [ -z "$RSCALER_MEMBERS" ] || { echo "No name resolves, so the old list stays." >&2; exit 1; }
+
+  cp -p "$file" "$file.new"
+  rewrite "$file" >"$file.new"
   # nginx checks only its whole configuration. So the file is put in place first, and taken back if the check fails.
-  if [ -f "$file" ]; then cp -p "$file" "$file.old"; else : >"$file.old"; fi
-  mv "$file.new" "$file"
-  nginx -t -q -c "$directory/nginx.conf" || { mv "$file.old" "$file"; exit 1; }
-  rm "$file.old"
+  target=$(readlink -f "$file")
+  cp -p "$file" "$file.old"
+  mv "$file.new" "$target"
+  nginx -t -q -c "$directory/nginx.conf" || { mv "$file.old" "$target"; exit 1; }
+  if [ -e ".$file.original" ]; then rm "$file.old"; else mv "$file.old" ".$file.original"; fi
 
   # It reloads even if the file is unchanged, because the last attempt may have ended before its reload.
   master=$(cat "$pid_file")
@@ -74,4 +124,4 @@ script: |
   exec 9<&-
 
   [ "$rscaler_phase" = list ] || wait_for "$old"
-  cat "$file"
+  echo "$servers"

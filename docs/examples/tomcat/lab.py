@@ -271,7 +271,7 @@ def start_lb(work: Path) -> Path:
     shutil.rmtree("/etc/haproxy", ignore_errors=True)
     Path("/etc/haproxy/conf.d").mkdir(parents=True)
     Path("/etc/haproxy/haproxy.cfg").write_text(HAPROXY_CFG)
-    Path("/etc/haproxy/conf.d/web.cfg").write_text("backend web\n")
+    Path("/etc/haproxy/conf.d/web.cfg").write_text("backend web\n    balance leastconn\n    option redispatch 1\n")
     files = ["-f", "/etc/haproxy/haproxy.cfg", "-f", "/etc/haproxy/conf.d"]
     start(work / "haproxy.log", "haproxy", "-W", "-p", "/run/haproxy.pid", *files)
     until("sshd and HAProxy", lambda: listens(22) and listens(80))

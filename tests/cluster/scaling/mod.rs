@@ -2,6 +2,7 @@
 //! of the load.
 
 pub(super) mod aws;
+mod balancer_actions;
 mod launch;
 pub(super) mod machine_life;
 pub(super) mod profiles;
