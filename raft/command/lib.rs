@@ -606,28 +606,4 @@ impl Command {
     pub fn level(&self) -> u16 {
         self.feature_level()
     }
-
-    /// Whether the command is accepted even if the disks are nearly full. That is so if it frees space, or if an operator needs
-    /// it in order to free space.
-    pub fn may_use_reserve(&self) -> bool {
-        match self {
-            Command::Configure(changes) => changes.iter().all(|change| match change {
-                Change::Put { spec, .. } => spec.kind().is_of_access(),
-                Change::Delete { .. } => true,
-            }),
-            Command::PutSettings { .. }
-            | Command::ChangeSettings { .. }
-            | Command::ChangeSettingsAndLimit { .. }
-            | Command::EndDeletionDelay
-            | Command::DeleteSamples { .. }
-            | Command::CutSamples { .. }
-            | Command::FreeSpace { .. }
-            | Command::ChangeLogins { .. }
-            // These two commands may use the reserve, because a control plane whose disks filled up under an older version needs them
-            // before it can use `FreeSpace`.
-            | Command::AnnouncePeer { .. }
-            | Command::UseLevel(_) => true,
-            _ => false,
-        }
-    }
 }

@@ -74,6 +74,9 @@ pub struct CheckReport {
     pub failures: u32,
     /// The script's output. `None` keeps the output that was reported last.
     pub output: Option<CheckOutput>,
+    /// What else the reading has found.
+    #[since(rscaler_model::level::READING_FACTS)]
+    pub facts: rscaler_model::CheckFacts,
 }
 
 /// The readings that a peer has taken on many hosts. They share one log entry, because an entry for each host would cost far more

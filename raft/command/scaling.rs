@@ -1,6 +1,6 @@
 //! The parts of the commands about machines and their clusters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -95,6 +95,9 @@ pub struct PolicyReadings {
     /// measured, and the key `None` holds the time of the rule's samples.
     #[since(ROTATION, tag = "PolicyReadings.signs")]
     pub data_statuses: BTreeMap<Purpose, BTreeMap<Option<Name>, DataStatus>>,
+    /// The hosts whose reading has succeeded without any series of the health check's metrics, although other hosts have such series.
+    #[since(rscaler_model::level::READING_FACTS)]
+    pub without_series: BTreeSet<Name>,
 }
 
 impl PolicyReadings {

@@ -192,8 +192,7 @@ variants!(pub commands: Command {
             at: Timestamp(7),
             failure: Some((FailureKind::Parse, "no number".to_string())),
             failures: 2,
-            output: Some(check_output()),
-        }],
+            output: Some(check_output()), facts: Default::default() }],
     }),
     Command::OpenSession { .. } => Command::OpenSession {
         peer: PeerId(3),
@@ -473,6 +472,7 @@ pub fn policy_readings() -> crate::PolicyReadings {
         results: results.into(),
         unmatched,
         data_statuses: Default::default(),
+        without_series: Default::default(),
     }
 }
 

@@ -112,6 +112,7 @@ pub struct Host {
 /// What people and their jobs have done to a host.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Orders {
+    /// Whether the machine has the label `protected`, or a person has launched it.
     pub is_protected: bool,
     pub is_cordoned: bool,
     pub is_in_batch: bool,
@@ -138,10 +139,14 @@ pub struct Readings {
     pub is_named: bool,
     /// How fresh the readings for the health check are.
     pub data_status: Option<DataStatus>,
+    /// Whether the reading has no series of the health check's metrics, although other hosts have some.
+    pub lacks_series: bool,
     /// Whether the host did not answer the last login attempt.
     pub is_silent: bool,
-    /// Whether the last reading of the host's exporters, sites and JVMs has succeeded. Filled only for a silent host.
-    pub application_answers: bool,
+    /// Whether the host has refused the last login, or has shown a key that is not trusted.
+    pub refuses_login: bool,
+    /// Whether the host is silent, and its exporters, sites and JVMs don't answer either.
+    pub is_gone: bool,
     /// Whether any check shows that the host answers. Filled only if a host of the cluster is silent, or a machine fails.
     pub is_reached: bool,
     /// Whether the second opinions of other peers agree that the machine is unreachable, or no other peer can try to reach it.

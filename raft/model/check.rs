@@ -23,6 +23,19 @@ pub struct CheckStatus {
     pub output: Option<CheckOutput>,
     /// The quota that last prevented the creation of series of this counter, and when that happened.
     pub full: Option<(QuotaExceeded, Timestamp)>,
+    /// What else the last reading has found.
+    #[since(crate::level::READING_FACTS)]
+    pub facts: CheckFacts,
+}
+
+/// What a reading has found, apart from its samples and its failure.
+#[stored(fields = 2)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct CheckFacts {
+    /// The jump host at which the connection has failed. 0 is the one that is nearest to the host.
+    pub failed_jump: Option<u8>,
+    /// Whether the output names a value without a number, as a `null` in JSON does.
+    pub has_nulls: bool,
 }
 
 impl CheckStatus {
@@ -31,7 +44,20 @@ impl CheckStatus {
 
     /// Creates the status of a counter for which no reading has been reported yet.
     pub fn new(last: Timestamp) -> CheckStatus {
-        CheckStatus { last, failure: None, failures_in_row: 0, failures_total: 0, output: None, full: None }
+        CheckStatus {
+            last,
+            failure: None,
+            failures_in_row: 0,
+            failures_total: 0,
+            output: None,
+            full: None,
+            facts: CheckFacts::default(),
+        }
+    }
+
+    /// Why the last reading has failed, or has given only a part of its samples.
+    pub fn failure_kind(&self) -> Option<FailureKind> {
+        self.failure.as_ref().map(|(kind, _)| *kind)
     }
 
     /// Whether there is nothing to report: the reading has not failed, the exit code is 0 or absent, and no quota was ever
@@ -142,6 +168,11 @@ impl CheckOutput {
 }
 
 impl FailureKind {
+    /// Whether the reading has failed while it connected over SSH or logged in.
+    pub fn is_of_ssh(self) -> bool {
+        matches!(self, FailureKind::Unreachable | FailureKind::HostKey | FailureKind::Authentication)
+    }
+
     /// Returns whether a reading with this kind of failure still yields samples.
     pub fn has_samples(self) -> bool {
         matches!(self, FailureKind::Partly | FailureKind::Incomplete)

@@ -46,7 +46,7 @@ pub mod wall_clock;
 
 pub use alert::{ALERT_NAME, Alert, Severity, Signal, alerts_counter, key_for, rounded, trigger_of_counter};
 pub use audit::{ChainHash, ChainedFields, Link, Revision, StartedStep};
-pub use check::{CheckOutput, CheckStatus, FailureKind};
+pub use check::{CheckFacts, CheckOutput, CheckStatus, FailureKind};
 pub use event::{Actor, Event, EventKind, EventSource, Evidence, Origin};
 pub use facts::{Fact, FactCause, FactDetail, FactType};
 pub use former_node::FormerNode;

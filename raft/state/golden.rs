@@ -422,6 +422,7 @@ pub(crate) fn family() -> Vec<Entry> {
         failures_total: 300,
         output: Some(rscaler_model::testing::check_output()),
         full: Some((rscaler_series::QuotaExceeded::Node, Timestamp(4))),
+        facts: Default::default(),
     };
     let peer = Peer {
         name: "p3".to_string(),

@@ -9,7 +9,7 @@ pub fn kind_of(run: &Run) -> Option<SourceKind> {
 }
 
 /// Returns whether a run goes back to an earlier release, either at a person's request or automatically.
-pub(crate) fn is_rollback(run: &Run) -> bool {
+pub fn is_rollback(run: &Run) -> bool {
     kind_of(run).is_some_and(|kind| kind != SourceKind::Promotion)
 }
 

@@ -244,6 +244,7 @@ impl Workload<'_> {
                 failure: (number % 2 == 0).then(|| (FailureKind::Unreachable, "no route to it".to_string())),
                 failures: 1,
                 output: None,
+                facts: Default::default(),
             });
             let batch = CheckBatch { node, epoch, reports: reports.collect() };
             let collected = Collected { samples: Vec::new(), checks: vec![batch.clone()] };

@@ -367,3 +367,33 @@ async fn without_its_series_the_reading_decides_a_health_check() {
     .await;
     assert_eq!(read("reqests > 0").1.as_deref(), Some("reqests"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
+async fn a_null_is_no_reading_for_a_health_check_even_of_a_healthy_host() {
+    use rscaler_model::{DataStatus, Purpose};
+    let host = Sshd::start(Setup::default());
+    let world = World::start().await;
+    world.add_host("web01", &host).await;
+    let file = host.dir().join("metrics");
+    std::fs::write(&file, r#"{"errors": 0, "threads": null}"#).unwrap();
+    world.add_counter("app", &format!("cat {}", file.display()), Parse::Metrics).await;
+    let _stop = collect(&world);
+    let status = || {
+        let deadline = std::time::Instant::now() + rscaler_inventory::testing::DEADLINE;
+        let querier =
+            || rscaler_querier::Querier::new(world.handle.clone(), deadline, Arc::default(), |_, _| true);
+        let checks = [(Purpose::Unhealthy, r#"{__name__=~".*errors"} > 0"#)].into_iter();
+        rscaler_querier::policy::read(
+            &world.handle,
+            &name("web"),
+            checks,
+            rscaler_handle::wall_clock(),
+            querier,
+        )
+        .data_status(Purpose::Unhealthy, Some(&name("web01")))
+    };
+    until("a value", || matches!(status(), Some(DataStatus::Measured(_))), status).await;
+    std::fs::write(&file, r#"{"errors": null, "threads": 4}"#).unwrap();
+    until("no value", || status().is_some_and(|status| status.measured().is_none()), status).await;
+}

@@ -7,7 +7,6 @@ use std::time::Duration;
 use rscaler_handle::Handle;
 use rscaler_handle::shared_state::Committed;
 use rscaler_model::{FailureKind, Kind, Name, NamedServer, Timestamp};
-use rscaler_planners::opinions::is_of_login;
 use rscaler_state::{Notice, State, opinions, servers};
 use tokio::sync::Semaphore;
 use tokio::sync::broadcast::Receiver;
@@ -313,8 +312,10 @@ impl Fleet {
     /// Makes counters due now. A reading that is running is not repeated.
     fn read_now(&mut self, name: &Name, selection: &Selection) {
         let Some(node) = self.nodes.get_mut(name) else { return };
-        let is_logged_out =
-            node.counters.values().any(|scheduled| scheduled.log.failing().is_some_and(is_of_login));
+        let is_logged_out = node
+            .counters
+            .values()
+            .any(|scheduled| scheduled.log.failing().is_some_and(rscaler_model::FailureKind::is_of_ssh));
         if is_logged_out && *selection != Selection::Missed {
             // If a person asks for a reading, reconnect at once, even during the pause after a failed login.
             self.reader.pool.reconnect(name.as_str());
@@ -501,7 +502,8 @@ impl Fleet {
             self.metrics.checks.inc();
             self.metrics.check_ms.inc_by(u64::try_from(duration.as_millis()).unwrap_or(0));
             watched.priority.observe(outcome.output.as_ref().map(|output| output.duration_ms));
-            has_returned |= outcome.result.is_ok() && watched.log.failing().is_some_and(is_of_login);
+            has_returned |= outcome.result.is_ok()
+                && watched.log.failing().is_some_and(rscaler_model::FailureKind::is_of_ssh);
             watched.has_succeeded = outcome.problem().is_none();
             watched.log.observe(tick, &outcome);
             if outcome.is_absent {

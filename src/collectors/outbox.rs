@@ -433,11 +433,12 @@ fn collected(state: &State, batch: &Batch) -> Collected {
             all.samples.push(encode(state, source, rows.iter().map(|row| (node.as_arc(), row))));
         }
         if !reports.is_empty() {
-            all.checks.push(CheckBatch {
-                node: node.clone(),
-                epoch: *epoch,
-                reports: reports.values().cloned().collect(),
-            });
+            let mut reports = Vec::from_iter(reports.values().cloned());
+            // During an upgrade, some peers can't read the facts.
+            if state.level_in_log() < rscaler_model::level::READING_FACTS {
+                reports.iter_mut().for_each(|report| report.facts = Default::default());
+            }
+            all.checks.push(CheckBatch { node: node.clone(), epoch: *epoch, reports });
         }
     }
     all

@@ -45,6 +45,8 @@ impl From<Reading> for Measured {
 pub(super) struct Failure {
     pub(super) kind: FailureKind,
     pub(super) reason: String,
+    /// See [`rscaler_model::CheckFacts::failed_jump`].
+    pub(super) failed_jump: Option<u8>,
 }
 
 /// The result of a reading.
@@ -131,6 +133,6 @@ impl ReadResult {
 
 impl Failure {
     pub(super) fn new(kind: FailureKind, reason: impl Into<String>) -> Failure {
-        Failure { kind, reason: reason.into() }
+        Failure { kind, reason: reason.into(), failed_jump: None }
     }
 }

@@ -157,11 +157,15 @@ impl<'a> Visit<'a> {
         let dial = self.reader.pool.connection(self.node.as_str(), endpoint, Urgency::Background);
         // If connecting takes longer than the timeout, it continues in the background for the next reading.
         match timeout(job.timeout, dial).await {
-            Ok(connected) => connected.map_err(|error| unreachable(&error)),
+            Ok(connected) => connected.map_err(|error| {
+                let failed_jump = error.address().and_then(|address| endpoint.jump_at(address));
+                Some(Failure { failed_jump, ..unreachable(&error)? })
+            }),
             Err(_) => {
                 let hop = self.reader.pool.awaited_hop(endpoint);
                 let reason = format!("{}: still connecting after {:?}", hop.address(), job.timeout);
-                Err(Some(Failure::new(FailureKind::Unreachable, reason)))
+                let failed_jump = endpoint.jump_at(&hop.address());
+                Err(Some(Failure { failed_jump, ..Failure::new(FailureKind::Unreachable, reason) }))
             }
         }
     }

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use rscaler_command::CheckReport;
-use rscaler_model::{CheckOutput, FailureKind, Name, Timestamp};
+use rscaler_model::{CheckFacts, CheckOutput, FailureKind, Name, Timestamp};
 
 use super::read_result::ReadResult;
 
@@ -58,6 +58,7 @@ struct Seen {
     tick: Timestamp,
     failure: Option<(FailureKind, String)>,
     output: Option<CheckOutput>,
+    facts: CheckFacts,
 }
 
 /// How soon a report must be sent.
@@ -85,7 +86,11 @@ impl CheckLog {
         };
         self.has_samples = outcome.result.as_ref().is_ok_and(|values| !values.is_empty());
         self.is_absent = outcome.is_absent;
-        self.unreported = Some(Seen { tick, failure, output: outcome.output.clone() });
+        let facts = CheckFacts {
+            failed_jump: outcome.result.as_ref().err().and_then(|failure| failure.failed_jump),
+            has_nulls: !outcome.nulls.is_empty(),
+        };
+        self.unreported = Some(Seen { tick, failure, output: outcome.output.clone(), facts });
     }
 
     /// How soon the last result must be reported.
@@ -160,6 +165,7 @@ impl CheckLog {
             failure: unreported.failure,
             failures: std::mem::take(&mut self.failures),
             output,
+            facts: unreported.facts,
         })
     }
 
@@ -209,7 +215,7 @@ mod tests {
     }
 
     fn bad(kind: FailureKind, reason: &str) -> ReadResult {
-        ReadResult::failed(Failure { kind, reason: reason.to_string() })
+        ReadResult::failed(Failure::new(kind, reason))
     }
 
     fn seconds(n: u64) -> Moment {
@@ -348,6 +354,7 @@ mod tests {
             failure: None,
             failures,
             output,
+            facts: Default::default(),
         };
         let joined = join(report(1, 2, Some(output("1"))), report(2, 3, None));
         assert_eq!(joined, report(2, 5, Some(output("1"))));

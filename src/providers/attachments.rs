@@ -11,7 +11,7 @@ use rscaler_cloud::{Provider, ProviderError};
 use rscaler_command::{Attachment, Command};
 use rscaler_handle::{EngineError, Handle, SubmitError};
 use rscaler_model::target_groups::Withdrawals;
-use rscaler_model::{Actor, MachineSource, Name, Scaling};
+use rscaler_model::{Actor, MachineSource, Name, Scaling, level};
 use rscaler_planners::target_groups::{Host, HostPlan, Plan, in_call_order, plan};
 use rscaler_state::{State, target_groups};
 use tokio::time::{Instant, timeout};
@@ -137,14 +137,21 @@ impl Round<'_> {
         };
         let withdrawals = self.handle.read(|state| target_groups::withdrawals(state, &self.profile));
         let observed = provider.observe_targets(&self.hosts, &withdrawals).await;
-        let plan = plan(&self.hosts, &withdrawals, &observed);
+        let mut plan = plan(&self.hosts, &withdrawals, &observed);
+        // During an upgrade, some peers can't read this field.
+        if self.handle.read(|state| state.level_in_log() < level::KEPT_MACHINES) {
+            plan.withdrawals.instances.values_mut().for_each(|withdrawal| withdrawal.awaits_standby = false);
+        }
         self.store(&plan, &withdrawals).await?;
         if let Err(error) = call_all(&*provider, &plan.tags).await {
             warn!(profile = %self.profile, %error, "the tag with a group's original size limits is out of date");
         }
         for host in in_call_order(&self.hosts) {
-            if let Some(planned) = plan.hosts.get(&host.name) {
-                self.change(&*provider, host, planned).await?;
+            if let Some(planned) = plan.hosts.get(&host.name)
+                && !self.change(&*provider, host, planned).await?
+                && !withdrawals.instances.get(&host.instance).is_some_and(|earlier| earlier.awaits_standby)
+            {
+                self.stop_awaiting_standby(host).await?;
             }
         }
         call_all(&*provider, &plan.restorations).await?;
@@ -168,12 +175,24 @@ impl Round<'_> {
         .await
     }
 
+    /// Records that no standby will follow from this round. A later one is then somebody else's.
+    async fn stop_awaiting_standby(&self, host: &Host) -> Result<(), SubmitError> {
+        let before = self.handle.read(|state| target_groups::withdrawals(state, &self.profile));
+        let mut withdrawals = before.clone();
+        withdrawals
+            .instances
+            .entry(host.instance.clone())
+            .and_modify(|withdrawal| withdrawal.awaits_standby = false);
+        self.store(&Plan { withdrawals, ..Plan::default() }, &before).await
+    }
+
+    /// Makes the calls for a host. Returns whether they may have had an effect.
     async fn change(
         &self,
         provider: &dyn Provider,
         host: &Host,
         planned: &HostPlan,
-    ) -> Result<(), RoundError> {
+    ) -> Result<bool, RoundError> {
         if !planned.calls.is_empty() {
             // From here on, no job relies on the old attachment. A job may have relied on it while AWS was read, so check again
             // that the change is still wanted.
@@ -182,14 +201,16 @@ impl Round<'_> {
             }
             self.handle.linearize().await?;
             if !self.is_still_wanted(host) {
-                return Ok(());
+                return Ok(false);
             }
         }
-        let attachment = match call_all(provider, &planned.calls).await {
+        let result = call_all(provider, &planned.calls).await;
+        let attachment = match &result {
             Ok(()) => planned.attachment.clone(),
             Err(error) => Attachment::Changing(Some(error.to_string())),
         };
-        Ok(self.store_attachment(host, attachment).await?)
+        self.store_attachment(host, attachment).await?;
+        Ok(!matches!(result, Err(ProviderError::Refused(_))))
     }
 
     fn is_still_wanted(&self, host: &Host) -> bool {

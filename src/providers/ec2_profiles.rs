@@ -170,7 +170,7 @@ fn cluster_use(state: &State, profile: &Name) -> ClusterUse {
             }
         }
     }
-    used.is_only_use = !used.target_groups.is_empty() && !launches_with(state, profile);
+    used.is_only_use = (used.is_followed || !used.target_groups.is_empty()) && !launches_with(state, profile);
     used
 }
 

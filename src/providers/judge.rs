@@ -92,7 +92,8 @@ impl FailureMemory {
 pub(super) fn follows_list(state: &State, node: &Name, source: &MachineSource) -> bool {
     let has_ip = state.node(node).is_some_and(|host| host.hostname.parse::<IpAddr>().is_ok());
     matches!(source, MachineSource::Profile(_))
-        && (ownership::has_listed_address(state, node) || has_ip && state.has_unreachable_check(node))
+        && (ownership::has_listed_address(state, node)
+            || has_ip && state.reachability(node).ssh_fault.is_some())
 }
 
 /// Whether an instance loses this address when it is stopped: a public IPv4 address, or the name that EC2 makes of it. A node that

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use rscaler_command::{Command, MachineSeen, MachineState};
 use rscaler_handle::Handle;
-use rscaler_model::{Actor, Kind, MachineSource, MachineStage, Name, Timestamp};
+use rscaler_model::{Action, ActionKind, Actor, Kind, MachineSource, MachineStage, Name, Timestamp};
 use rscaler_state::{State, ownership};
 use tokio::time::{Interval, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
@@ -97,8 +97,14 @@ impl Sweeper {
                 state.objects_of(Kind::Ec2Profile).map(|(name, _)| MachineSource::Ec2(name.clone()));
             let others =
                 state.objects_of(Kind::MachineProfile).map(|(name, _)| MachineSource::Profile(name.clone()));
+            // The demo's machines have no profile.
+            let of_actions = state.objects_of(Kind::Action).filter_map(|(_, object)| {
+                let ActionKind::DeployNode(deploy) = &object.spec.get::<Action>()?.kind else { return None };
+                Some(deploy.source.clone())
+            });
             profiles
                 .chain(others)
+                .chain(of_actions)
                 .chain(state.machines().map(|(_, machine)| machine.source.clone()))
                 .collect()
         });
@@ -348,7 +354,7 @@ fn in_service(state: &State, source: &MachineSource) -> (Vec<Serving>, Vec<Watch
             zone: machine.zone().unwrap_or_default().to_string(),
             registered: facts.and_then(|facts| facts.registered.clone()),
         };
-        let is_reached = state.is_reached(node);
+        let is_reached = state.reachability(node).is_reached();
         let is_silent = !machine.unreached_by.is_empty();
         let last_failure = facts
             .and_then(|facts| facts.waiting.as_ref())

@@ -81,6 +81,7 @@ impl Site {
                 labels: BTreeMap::new(),
                 steps: Vec::new(),
                 part: DeployPart::Launch,
+                pool_host: None,
             });
         });
         let policy = ScalingPolicy {

@@ -91,6 +91,14 @@ impl Endpoint {
         address(&self.host, self.port)
     }
 
+    /// The position of the jump host with this `host:port`, from the nearest one. `None` if another hop has the address, too.
+    pub fn jump_at(&self, address: &str) -> Option<u8> {
+        let hops = std::iter::successors(Some(self), |hop| hop.jump.as_deref());
+        let mut matching = (0_u8..).zip(hops).filter(|(_, hop)| hop.address() == address);
+        let (distance, _) = matching.next()?;
+        if matching.next().is_some() { None } else { distance.checked_sub(1) }
+    }
+
     /// Whether the weak algorithm with this name may be used.
     pub(super) fn allows(&self, algorithm: &str) -> bool {
         self.legacy_algorithms.iter().any(|name| name == algorithm)

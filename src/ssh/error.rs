@@ -9,8 +9,6 @@ use rscaler_util::encodings::UnknownHostKey;
 pub(super) const QUOTED_CHARS_MAX: usize = 4096;
 
 /// Why work over SSH failed. Cheap to clone, because several callers may wait for the same dial.
-///
-/// The error of a dial begins with the `host:port` of the hop that failed. Keep that: alerts find a dead jump host by it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// There is no connection, or it was lost before anything was started. Nothing happened on the node; try again later.
@@ -73,6 +71,28 @@ pub enum Error {
 }
 
 impl Error {
+    /// The `host:port` at which the error has occurred: that of the node, or of a jump host.
+    pub fn address(&self) -> Option<&str> {
+        use HostKeyError::{Changed, NotPinned, RecordUnavailable, Uncertified, Unknown};
+        match self {
+            Self::Unreachable { host, .. }
+            | Self::AuthFailed { host, .. }
+            | Self::Timeout { host, .. }
+            | Self::ConnectionLost { host, .. }
+            | Self::Refused { host, .. }
+            | Self::Fenced { host, .. }
+            | Self::Protocol { host, .. }
+            | Self::HostKey(
+                Changed { host, .. }
+                | Unknown { host, .. }
+                | NotPinned { host, .. }
+                | Uncertified { host, .. }
+                | RecordUnavailable { host, .. },
+            ) => Some(host),
+            Self::Invalid(_) | Self::ShutDown => None,
+        }
+    }
+
     /// Whether the work may have been done without a confirmation.
     pub fn is_unknown(&self) -> bool {
         matches!(self, Self::ConnectionLost { .. })

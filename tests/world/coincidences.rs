@@ -6,7 +6,7 @@ use crate::scenario::Event::*;
 use crate::scenario::Period::Night;
 use crate::scenario::{Scenario, Setup, Supply};
 use crate::site::Condition::*;
-use crate::tests::{assert_passes, assert_passes_with_share, scripted};
+use crate::tests::{assert_passes, assert_safe, scripted};
 
 #[test]
 fn a_machine_that_has_just_missed_a_release_is_drained_for_it() {
@@ -217,7 +217,7 @@ fn machines_that_all_fail_in_one_batch_of_a_renewal_are_replaced_at_the_limit() 
         (16, Renew { batch: 3 }),
     ];
     // The twin does not count its machines as failed, so the limit of machines does not slow down its renewal.
-    assert_passes_with_share(&scripted(Setup { min: 3, max: 3, ..Setup::PLAIN }, &events), 0.55);
+    assert_safe(&scripted(Setup { min: 3, max: 3, ..Setup::PLAIN }, &events), FEATURE_LEVEL);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use rscaler_model::level::FEATURE_LEVEL;
 use crate::scenario::Event::*;
 use crate::scenario::{APP_OR_READING_IS_DOWN, Machines, Setup, Supply};
 use crate::site::Condition::*;
-use crate::tests::{assert_passes, assert_passes_with_share, scripted};
+use crate::tests::{assert_passes, assert_safe, scripted};
 use crate::world::play;
 
 const SIX_HOSTS: Setup = Setup { supply: Supply::Static, max: 6, ..Setup::PLAIN };
@@ -20,7 +20,8 @@ fn hosts_that_have_only_lost_ssh_keep_their_requests() {
 fn hosts_without_ssh_return_when_the_others_cannot_carry_the_load() {
     let events = [(0, Load(450)), (10, LoseSsh(Machines { first: 0, count: 2 }, 600)), (530, Load(450))];
     // They leave at first, because dead hosts would look the same.
-    assert_passes_with_share(&scripted(SIX_HOSTS, &events), 0.975);
+    let requests = assert_safe(&scripted(SIX_HOSTS, &events), FEATURE_LEVEL);
+    assert!(requests.served > requests.sent * 0.975, "{requests}");
 }
 
 #[test]

@@ -9,7 +9,6 @@ use rscaler_planners::clusters::placement::{self, Placement};
 use rscaler_state::State;
 
 use crate::Seconds;
-use crate::oracle::Rule;
 use crate::plane::{Plane, web};
 use crate::scenario::Scenario;
 use crate::world::{Outcome, play};
@@ -74,22 +73,24 @@ fn verdicts(state: &State) -> BTreeSet<String> {
     lines
 }
 
-/// Removes each event without which the scenario still breaks the rule.
-pub(crate) fn reduce(mut scenario: Scenario, level: u16, rule: Rule) -> Scenario {
+/// Removes each event that the scenario does not need for an outcome of this kind.
+pub(crate) fn reduce(mut scenario: Scenario, level: u16, is_same: impl Fn(Outcome) -> bool) -> Scenario {
     for position in (0..scenario.events.len()).rev() {
         let mut shorter = scenario.clone();
         shorter.events.remove(position);
-        if play(&shorter, level).verdict.is_err_and(|violation| violation.rule == rule) {
+        if is_same(play(&shorter, level)) {
             scenario = shorter;
         }
     }
     scenario
 }
 
-/// Plays the scenario, and returns its story with the violation.
+/// Plays the scenario, and returns its story with its events and its requests.
 pub(crate) fn play_and_describe(scenario: &Scenario, level: u16) -> String {
-    let Outcome { verdict, story, .. } = play(scenario, level);
-    story.text() + &verdict.err().map(|violation| violation.to_string()).unwrap_or_default()
+    let Outcome { verdict, story, requests } = play(scenario, level);
+    let Scenario { events, calm_at, final_load, .. } = scenario;
+    let violation = verdict.err().map(|violation| violation.to_string()).unwrap_or_default();
+    format!("{}{events:?}, calm: ({calm_at}, {final_load})\n{requests}\n{violation}", story.text())
 }
 
 /// Whether each seed or scenario tells its whole story, with rscaler's own events.

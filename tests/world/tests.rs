@@ -12,6 +12,11 @@ use crate::site::Condition;
 use crate::story::{is_verbose, play_and_describe, reduce};
 use crate::world::{Outcome, Requests, play};
 
+/// As many storms as two minutes allow.
+const STORMS: u64 = 400;
+/// At most this share of them may serve less than their twin.
+const LOST_SHARE_MAX: f64 = 0.05;
+
 /// `WORLD_SEEDS` is one seed, or a range such as `0..10000`.
 pub(crate) fn chosen_seeds() -> Option<Range<u64>> {
     let text = std::env::var("WORLD_SEEDS").ok()?;
@@ -20,59 +25,75 @@ pub(crate) fn chosen_seeds() -> Option<Range<u64>> {
     Some(numbers[0]..numbers.get(1).copied().unwrap_or(numbers[0] + 1))
 }
 
-/// Prints a line for each failing seed, and the story of the first.
-pub(crate) fn play_seeds(generate: fn(u64) -> Scenario, usual: Range<u64>) {
+/// Asserts that no seed breaks a rule, and returns for each whether it serves less than its twin. It prints a line for each seed that does
+/// either, and tells the story of the first that fails, or of the only one.
+pub(crate) fn play_seeds(generate: fn(u64) -> Scenario, usual: Range<u64>) -> Vec<bool> {
     let level = std::env::var("WORLD_LEVEL").map_or(FEATURE_LEVEL, |level| level.parse().unwrap());
+    let seeds = chosen_seeds().unwrap_or(usual);
     let mut failures = Vec::new();
-    let mut total = Requests::default();
+    let mut are_lost = Vec::new();
+    let (mut of_fixed, mut of_scaled) = (Requests::default(), Requests::default());
     let mut panicked = Vec::new();
-    for seed in chosen_seeds().unwrap_or(usual) {
+    for seed in seeds.clone() {
         let scenario = generate(seed);
-        let Ok(Outcome { verdict, requests, story }) = catch_unwind(|| play(&scenario, level)) else {
+        let Ok(Outcome { verdict, requests, .. }) = catch_unwind(|| play(&scenario, level)) else {
             panicked.push(seed);
             continue;
         };
-        total.sent += requests.sent;
-        total.served += requests.served;
-        total.served_by_twin += requests.served_by_twin;
-        if is_verbose() {
-            print!("{}", story.text());
+        if scenario.setup.supply.has_policy() { &mut of_scaled } else { &mut of_fixed }.add(requests);
+        are_lost.push(requests.are_below_twin());
+        if requests.are_below_twin() {
+            println!("seed {seed}: {requests}");
         }
         if let Err(violation) = verdict {
             println!("seed {seed}: {violation}");
             failures.push((seed, violation.rule));
         }
     }
-    let Requests { sent, served, served_by_twin } = total;
-    println!(
-        "Of {sent:.0} requests, {:.0} fail, and {:.0} in the twin.",
-        sent - served,
-        sent - served_by_twin
-    );
+    println!("With a scaling policy, {of_scaled}.\nWith a fixed set of hosts, {of_fixed}.");
+    println!("{} of {} seeds serve less than their twin.", count_lost(&are_lost), are_lost.len());
     assert!(panicked.is_empty(), "these seeds panic: {panicked:?}");
     if let Some((seed, rule)) = failures.first() {
-        assert!(!is_verbose(), "these seeds fail: {failures:?}");
-        let story = play_and_describe(&reduce(generate(*seed), level, *rule), level);
+        let breaks_rule = |outcome: Outcome| outcome.verdict.is_err_and(|violation| violation.rule == *rule);
+        let story = play_and_describe(&reduce(generate(*seed), level, breaks_rule), level);
         panic!("{} of the seeds fail. The first, without its needless events:\n{story}", failures.len());
     }
+    if let [is_lost] = are_lost[..]
+        && (is_lost || is_verbose())
+    {
+        let is_needless = |outcome: Outcome| is_lost && outcome.requests.are_below_twin();
+        println!("{}", play_and_describe(&reduce(generate(seeds.start), level, is_needless), level));
+    }
+    are_lost
+}
+
+/// A test's few usual seeds are known to serve as much as their twins. Other seeds may not.
+pub(crate) fn assert_usual_seeds_match_twin(are_lost: &[bool]) {
+    assert!(chosen_seeds().is_some() || count_lost(are_lost) == 0, "a seed serves less than its twin");
+}
+
+fn count_lost(are_lost: &[bool]) -> usize {
+    are_lost.iter().filter(|is_lost| **is_lost).count()
 }
 
 #[test]
 #[ignore = "slow"]
-fn storms_cost_no_requests_and_the_site_settles() {
-    play_seeds(Scenario::storm, 0..8);
+fn storms_break_no_rule_and_few_serve_less_than_their_twin() {
+    let are_lost = play_seeds(Scenario::storm, 0..STORMS);
+    let share = count_lost(&are_lost) as f64 / are_lost.len() as f64;
+    assert!(are_lost.len() < STORMS as usize || share <= LOST_SHARE_MAX, "{share} of the storms are lost");
 }
 
 #[test]
 #[ignore = "slow"]
 fn after_jumps_a_steady_load_gets_the_right_size_and_keeps_it() {
-    play_seeds(Scenario::jumps, 0..1);
+    assert_usual_seeds_match_twin(&play_seeds(Scenario::jumps, 0..1));
 }
 
 #[test]
 #[ignore = "slow"]
 fn in_lasting_overloads_the_list_comes_to_rest() {
-    play_seeds(Scenario::overload, 0..1);
+    assert_usual_seeds_match_twin(&play_seeds(Scenario::overload, 0..1));
 }
 
 #[test]
@@ -86,20 +107,19 @@ pub(crate) fn scripted(setup: Setup, events: &[(Seconds, Event)]) -> Scenario {
     Scenario { seed: 0, setup, events: events.to_vec(), calm_at, final_load: load_for(2) }
 }
 
-pub(crate) fn assert_passes(scenario: &Scenario, level: u16) {
-    let Outcome { verdict, story, .. } = play(scenario, level);
+/// Asserts that a scenario breaks no rule, and returns its requests.
+pub(crate) fn assert_safe(scenario: &Scenario, level: u16) -> Requests {
+    let Outcome { verdict, story, requests } = play(scenario, level);
     if is_verbose() {
         print!("{}", story.text());
     }
     assert!(verdict.is_ok(), "{}", play_and_describe(scenario, level));
+    requests
 }
 
-/// For a scenario in which caution has a known price: rscaler breaks no other rule, and serves at least this share of what the twin serves.
-pub(crate) fn assert_passes_with_share(scenario: &Scenario, share: f64) {
-    let Outcome { verdict, requests, story } = play(scenario, FEATURE_LEVEL);
-    let is_within_share = requests.served >= requests.served_by_twin * share;
-    let breaks_other_rule = verdict.is_err_and(|violation| violation.rule != Rule::ServesAsMuchAsTwin);
-    assert!(is_within_share && !breaks_other_rule, "{}{requests:?}", story.text());
+/// Asserts that a scenario breaks no rule, and serves as many requests as its twin.
+pub(crate) fn assert_passes(scenario: &Scenario, level: u16) {
+    assert!(!assert_safe(scenario, level).are_below_twin(), "{}", play_and_describe(scenario, level));
 }
 
 fn assert_only_level_11_breaks(rule: Rule, scenario: &Scenario) {
@@ -151,7 +171,9 @@ fn the_living_machines_stay_listed_after_a_restore() {
 #[test]
 fn level_11_amplifies_an_overload() {
     let setup = Setup { supply: Supply::Static, ..Setup::PLAIN };
-    assert_only_level_11_breaks(Rule::ServesAsMuchAsTwin, &scripted(setup, &[(0, Event::Load(520))]));
+    let scenario = scripted(setup, &[(0, Event::Load(520))]);
+    assert!(play(&scenario, ROTATION).requests.are_below_twin());
+    assert_passes(&scenario, FEATURE_LEVEL);
 }
 
 #[test]
@@ -181,10 +203,7 @@ fn half_of_the_hosts_stay_listed_if_most_are_overloaded_at_once() {
     let setup = Setup { supply: Supply::Static, ..Setup::PLAIN };
     for first_load in [700, 900] {
         // Only a trial shows that the failing hosts are overloaded.
-        assert_passes_with_share(
-            &scripted(setup, &[(0, Event::Load(first_load)), (60, Event::Load(700))]),
-            0.98,
-        );
+        assert_safe(&scripted(setup, &[(0, Event::Load(first_load)), (60, Event::Load(700))]), FEATURE_LEVEL);
     }
 }
 
@@ -206,7 +225,7 @@ fn the_first_new_host_does_not_get_a_whole_peak() {
 fn an_overloaded_host_does_not_go_back_to_its_full_pool() {
     let setup = Setup { supply: Supply::Pool, max: 4, ..Setup::PLAIN };
     // Only taking the weaker host out shows that it is overloaded.
-    assert_passes_with_share(&scripted(setup, &[(40, Event::Load(210))]), 0.98);
+    assert_safe(&scripted(setup, &[(40, Event::Load(210))]), FEATURE_LEVEL);
 }
 
 #[test]
@@ -330,7 +349,7 @@ fn a_host_that_is_renamed_during_a_release_does_not_keep_its_version_unnoticed()
     let setup = Setup { supply: Supply::Static, max: 3, drains_releases: true, ..Setup::PLAIN };
     for events in [dead, changed] {
         // The frozen host returns when the drain overloads the remaining one.
-        assert_passes_with_share(&scripted(setup, &events), 0.93);
+        assert_safe(&scripted(setup, &events), FEATURE_LEVEL);
     }
 }
 

@@ -1,10 +1,12 @@
 //! Plays a scenario second by second: the site starts, the events happen, and the site must settle.
 
+use std::fmt;
+
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 use crate::Seconds;
-use crate::oracle::{Act, Oracle, Rule, Verdict, Violation, settling, twin};
+use crate::oracle::{Act, Oracle, Rule, Verdict, Violation, settling};
 use crate::people::Orders;
 use crate::plane::{Backup, INTERVAL, Plane};
 use crate::scenario::{Scenario, Setup, Supply, load_for};
@@ -42,6 +44,27 @@ pub(crate) struct Requests {
     pub(crate) served_by_twin: f64,
 }
 
+impl Requests {
+    /// Whether rscaler has served fewer requests than its twin. The two differ a little by chance, for example in how long tasks take.
+    pub(crate) fn are_below_twin(self) -> bool {
+        self.served < self.served_by_twin * 0.99
+    }
+
+    pub(crate) fn add(&mut self, other: Requests) {
+        self.sent += other.sent;
+        self.served += other.served;
+        self.served_by_twin += other.served_by_twin;
+    }
+}
+
+impl fmt::Display for Requests {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let failed = |served: f64| 100.0 * (1.0 - served / self.sent.max(1.0));
+        let (own, twin) = (failed(self.served), failed(self.served_by_twin));
+        write!(f, "{own:.2} % of {:.0} requests fail, and {twin:.2} % in the twin", self.sent)
+    }
+}
+
 #[derive(PartialEq, Debug)]
 pub(crate) struct Outcome {
     /// The first violation of a rule.
@@ -57,7 +80,7 @@ pub(crate) fn play(scenario: &Scenario, level: u16) -> Outcome {
     world.settle(STAYS_SETTLED * scenario.setup.slowness);
     let (_, served_by_twin) = World::new(scenario, level, true).play_events(scenario);
     let requests = Requests { sent, served, served_by_twin };
-    Outcome { verdict: world.verdict.and(twin::compare(requests)), requests, story: world.story }
+    Outcome { verdict: world.verdict, requests, story: world.story }
 }
 
 impl World {

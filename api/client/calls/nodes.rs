@@ -32,6 +32,11 @@ impl Client {
         self.read_list(Call::get("/api/v1/node-states"), ITEMS_MAX).await
     }
 
+    /// Reads the health of one host. `None` if it does not exist.
+    pub async fn node_state(&self, node: &Name) -> Result<Option<NodeState>, Error> {
+        Ok(self.read_list(Call::get("/api/v1/node-states").query("node", node), 1).await?.pop())
+    }
+
     /// Takes a host out of service.
     pub async fn cordon(&self, node: &str, request: &Cordon) -> Result<NodeState, Error> {
         self.fetch(Call::post(node_path(node, "cordon")).json(request)?).await

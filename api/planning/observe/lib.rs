@@ -7,3 +7,4 @@ pub mod clusters;
 pub mod deliveries;
 pub mod issues;
 pub mod opinions;
+pub mod servers;

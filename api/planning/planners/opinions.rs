@@ -172,13 +172,8 @@ pub fn is_missed(counter: &Counter, failure: FailureKind) -> bool {
     match failure {
         FailureKind::TimedOut | FailureKind::Http | FailureKind::JvmUnreachable => true,
         FailureKind::Incomplete => is_probe(counter),
-        other => is_of_login(other),
+        other => other.is_of_ssh(),
     }
-}
-
-/// Whether a reading has failed while it connected or logged in.
-pub fn is_of_login(failure: FailureKind) -> bool {
-    matches!(failure, FailureKind::Unreachable | FailureKind::HostKey | FailureKind::Authentication)
 }
 
 #[cfg(test)]

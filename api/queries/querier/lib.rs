@@ -23,6 +23,7 @@ mod rollups;
 pub mod scope;
 mod select;
 pub mod summary;
+mod traffic;
 mod unstored;
 pub mod verification;
 

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use rscaler_command::PolicyReadings;
 use rscaler_handle::Handle;
 use rscaler_labels::Labels;
-use rscaler_model::{DataStatus, Name, Purpose, Timestamp};
+use rscaler_model::{DataStatus, Name, Purpose, Timestamp, level};
 use rscaler_promql::{Query, StorageError, Value};
-use rscaler_state::State;
+use rscaler_state::{State, clusters};
 
 use crate::Querier;
 use crate::measured::{FreshnessQuery, FreshnessRule};
@@ -43,12 +43,14 @@ pub fn read<'a>(
     let mut results = BTreeMap::new();
     let mut unmatched = BTreeMap::new();
     let mut data_statuses = BTreeMap::new();
+    let mut without_series = BTreeSet::new();
     for (purpose, expression) in expressions {
         let querier = querier().within(cluster);
         let measured = measure_with_freshness(handle, &querier, cluster, (purpose, expression), at);
-        let measured = measured.map(|(values, found)| {
-            data_statuses.extend((!found.is_empty()).then_some((purpose, found)));
-            values
+        let measured = measured.map(|found| {
+            data_statuses.extend((!found.statuses.is_empty()).then_some((purpose, found.statuses)));
+            without_series.extend(found.without_series);
+            found.values
         });
         // Don't report `ALERTS` as unmatched, because it has series only while something fires.
         let metric = querier
@@ -64,7 +66,15 @@ pub fn read<'a>(
         unmatched.extend(metric.map(|metric| (purpose, truncated(&metric))));
         results.insert(purpose, measured.map_err(|error| truncated(&error.to_string())));
     }
-    PolicyReadings { cluster: cluster.clone(), version: (0, 0), at, results, unmatched, data_statuses }
+    PolicyReadings {
+        cluster: cluster.clone(),
+        version: (0, 0),
+        at,
+        results,
+        unmatched,
+        data_statuses,
+        without_series,
+    }
 }
 
 fn truncated(text: &str) -> String {
@@ -73,13 +83,21 @@ fn truncated(text: &str) -> String {
 
 type ByNode<T> = BTreeMap<Option<Name>, T>;
 
+/// The results of one expression, and how well its hosts were measured.
+#[derive(Default)]
+struct Evaluation {
+    values: ByNode<Vec<f64>>,
+    statuses: ByNode<DataStatus>,
+    without_series: BTreeSet<Name>,
+}
+
 fn measure_with_freshness(
     handle: &Handle,
     querier: &Querier,
     cluster: &Name,
     (purpose, expression): (Purpose, &str),
     at: Timestamp,
-) -> Result<(ByNode<Vec<f64>>, ByNode<DataStatus>), MeasureError> {
+) -> Result<Evaluation, MeasureError> {
     let nodes = handle.read(|state| {
         let nodes = state.nodes_of(cluster).filter(|node| is_relevant(state, node, purpose));
         nodes.cloned().collect::<BTreeSet<_>>()
@@ -87,7 +105,7 @@ fn measure_with_freshness(
     let is_rule = matches!(purpose, Purpose::Rule(_));
     if nodes.is_empty() && !is_rule {
         let values = measure(handle, querier, cluster, (purpose, expression), at)?;
-        return Ok((values, ByNode::new()));
+        return Ok(Evaluation { values, ..Evaluation::default() });
     }
     let inputs = Query::parse(expression)?.inputs();
     let rule = match purpose {
@@ -102,7 +120,8 @@ fn measure_with_freshness(
         let silent =
             before.of_nodes.into_iter().filter(|(_, status)| status.measured().is_none()).take(SILENT_MAX);
         let sampled = before.sampled.map(|at| (None, DataStatus::Measured(at)));
-        return Ok((values, silent.map(|(node, status)| (Some(node), status)).chain(sampled).collect()));
+        let statuses = silent.map(|(node, status)| (Some(node), status)).chain(sampled).collect();
+        return Ok(Evaluation { values, statuses, ..Evaluation::default() });
     }
     // Check the readings again and keep the weaker result, because a reading may have arrived or failed during the evaluation.
     let after = querier.freshness(&inputs, &freshness_query)?.of_nodes;
@@ -110,13 +129,26 @@ fn measure_with_freshness(
         .of_nodes
         .into_iter()
         .filter_map(|(node, status)| Some((Some(node.clone()), status.weaker(*after.get(&node)?))));
-    Ok((values, both.collect()))
+    let mut evaluation = Evaluation { values, statuses: both.collect(), ..Evaluation::default() };
+    if purpose == Purpose::Unhealthy && handle.read(|state| state.level_in_log() >= level::READING_FACTS) {
+        // Only a host that has not proven itself is looked at, which spares most evaluations a second search.
+        let mut nodes = nodes.clone();
+        handle.read(|state| nodes.retain(|node| clusters::awaits_proof(state, node)));
+        if !nodes.is_empty() {
+            let query = FreshnessQuery { nodes: &nodes, ..freshness_query };
+            evaluation.without_series = querier.nodes_without_series(&inputs, &query)?;
+        }
+    }
+    Ok(evaluation)
 }
 
 fn is_relevant(state: &State, node: &Name, purpose: Purpose) -> bool {
     match purpose {
         Purpose::Rule(_) => state.is_in_service(node),
-        Purpose::Unhealthy => state.awaits_health(node),
+        // A healthy host is taken as measured, unless its reading has a `null`.
+        Purpose::Unhealthy => {
+            state.awaits_health(node) || state.checks_of(node).any(|(_, check)| check.facts.has_nulls)
+        }
         Purpose::Busy => state.machine(node).is_some(),
     }
 }

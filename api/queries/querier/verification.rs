@@ -5,9 +5,9 @@ use std::time::Duration;
 use rscaler_handle::Handle;
 use rscaler_model::holds::words;
 use rscaler_model::{Name, Timestamp, VerifyAction};
-use rscaler_state::traffic::{self, Traffic};
 
 use crate::condition::{self, Finding};
+use crate::traffic::{self, Traffic};
 
 /// The reason to wait until there are readings from after the step's start.
 pub const NO_READING: &str = "the host has had no new reading";
@@ -48,7 +48,9 @@ impl Verification {
 
     /// Evaluates the step at `now`. It blocks.
     pub fn advance(&mut self, handle: &Handle, now: Timestamp) -> Status {
-        let traffic = handle.read(|state| traffic::of(state, &self.host));
+        let traffic = handle.read(|state| {
+            rscaler_state::traffic::of(state, &self.host).map_or(Traffic::Withheld, traffic::of)
+        });
         let host = self.host.clone();
         let since = self.verify.is_strict.then_some(self.exposed_since);
         self.decide(traffic, now, &|expression| condition::check(handle, expression, &host, since, now))

@@ -10,8 +10,8 @@ pub struct NodeState {
     /// The name of the host whose health this is.
     #[schema(value_type = String)]
     pub node: Name,
-    /// `ok`: all counters can be read; `failing`: some cannot, or a Nagios plugin reports a problem; `unreachable`: none can,
-    /// because the host does not answer or refuses the login; `not-read`: there was no reading for three intervals, and for
+    /// `ok`: all counters can be read; `failing`: some cannot, or a Nagios plugin reports a problem; `unreachable`: the
+    /// login fails, and no exporter, site or JVM of the host answers; `not-read`: there was no reading for three intervals, and for
     /// at least 90 s. If no counter is read on the host, pushed samples count as readings.
     pub state: String,
     /// Why the host is `failing` or `unreachable`: a failure that concerns the whole host, otherwise the failure of the
@@ -33,6 +33,12 @@ pub struct NodeState {
     /// Why the host is out of service. Absent while it is in service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub out_of_service: Vec<Absence>,
+    /// For a cordoned host: whether a load balancer may still send it requests, or has some open.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub in_balancer: bool,
+    /// Why such a load balancer has not dropped the host. rscaler tries again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub balancer_failure: Option<String>,
     /// What it has of each job that is a release, as far as that is known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub releases: Vec<HostRelease>,

@@ -159,3 +159,11 @@ pub const CONFINED_SELECTORS: u16 = 14;
 /// A release checks each changed host, fetches its projects, and gives new hosts its recorded inputs. A cluster has one queue for its
 /// releases, and its health check can be a URL. A step repairs a host only if it says so.
 pub const SAFE_RELEASES: u16 = 14;
+
+/// A reading reports the hop at which its login failed, and whether it had a `null`. The health check reports the hosts without its series.
+pub const READING_FACTS: u16 = 14;
+
+/// Scaling keeps a machine that a person has launched, or whose removal step has failed. A job waits for a catch-up, a standby is
+/// remembered until a read shows it, and a machine with new keys inherits nothing from an older host at its address. A pool's check
+/// names each address.
+pub const KEPT_MACHINES: u16 = 14;

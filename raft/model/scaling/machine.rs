@@ -93,6 +93,16 @@ impl Machine {
         self.impaired || self.unreachable.is_some()
     }
 
+    /// See [`MachineFacts::is_launched_by_person`].
+    pub fn is_launched_by_person(&self) -> bool {
+        self.facts.as_ref().is_some_and(|facts| facts.is_launched_by_person)
+    }
+
+    /// See [`MachineFacts::is_kept`].
+    pub fn is_kept(&self) -> bool {
+        self.facts.as_ref().is_some_and(|facts| facts.is_kept)
+    }
+
     /// Returns the machine's availability zone. Every release has written it as the second item of [`Machine::details`].
     pub fn zone(&self) -> Option<&str> {
         self.details.split(", ").nth(1)

@@ -30,6 +30,12 @@ pub struct MachineFacts {
     /// The `remove-node` action and its arguments, if its run ended before it reached the action's steps. The whole action is then run
     /// again.
     pub unfinished: Option<(Name, Arguments)>,
+    /// Whether a person has launched the machine. Scaling then neither removes nor replaces it.
+    #[since(crate::level::KEPT_MACHINES)]
+    pub is_launched_by_person: bool,
+    /// Whether a step of its removal has not succeeded. The machine then stays out of service until a person has it deleted.
+    #[since(crate::level::KEPT_MACHINES)]
+    pub is_kept: bool,
 }
 
 impl MachineFacts {

@@ -117,6 +117,9 @@ pub struct Withdrawal {
     pub targets: BTreeSet<WithdrawnTarget>,
     /// The desired capacity that the group gets back if the instance ends in standby.
     pub owed_capacity: u32,
+    /// Whether rscaler has asked for the standby, and no read has shown it yet.
+    #[since(level::KEPT_MACHINES)]
+    pub awaits_standby: bool,
 }
 
 /// One registration to restore.

@@ -130,7 +130,8 @@ pub fn withdrawals() -> crate::target_groups::Withdrawals {
             attributes: attributes.clone(),
         })
         .collect();
-    let withdrawal = Withdrawal { standby_in: Some("web".to_string()), targets, owed_capacity: 1 };
+    let withdrawal =
+        Withdrawal { standby_in: Some("web".to_string()), targets, owed_capacity: 1, awaits_standby: false };
     Withdrawals {
         revision: 300,
         addresses: [("i-2".to_string(), addresses)].into(),

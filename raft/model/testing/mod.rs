@@ -106,8 +106,7 @@ variants!(pub action_kinds: ActionKind {
         jvms: vec![name("app")],
         labels: [("role".to_string(), "web".to_string())].into(),
         steps: vec![name("tidy").into()],
-        part: DeployPart::EnterService,
-    }),
+        part: DeployPart::EnterService, pool_host: None }),
     ActionKind::RemoveNode(_) => ActionKind::RemoveNode(RemoveNodeAction {
         choose: Choose::Lowest(name("load1")),
         steps: vec![name("tidy").into()],
@@ -809,6 +808,7 @@ pub fn machine_facts() -> MachineFacts {
         unhealthy: false,
         waiting: Some(MachineWait { reason: "why".to_string(), since: Timestamp(4) }),
         unfinished: Some((name("remove"), [("to".to_string(), Argument::Text("logs".to_string()))].into())),
+        ..MachineFacts::default()
     }
 }
 

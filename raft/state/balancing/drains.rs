@@ -73,7 +73,8 @@ impl State {
                 matches!(absence, Absence::Stranded(..) | Absence::Unproven | Absence::Untried)
             });
         self.balancing.change_host(node, |host| {
-            host.turn = Some(BatchMembership { run, is_drained: false, must_return })
+            host.turn = Some(BatchMembership { run, is_drained: false, must_return });
+            host.catch_up_progress = None;
         });
     }
 

@@ -8,9 +8,9 @@ use super::host::{Backlog, Host, HostRelease, Leaving};
 use crate::golden::row;
 use crate::prefix;
 use crate::releases::pins::Pins;
-use rscaler_codec::golden::Entry;
+use rscaler_codec::golden::{Entry, entry};
 use rscaler_command::testing::policy_readings;
-use rscaler_command::{Attachment, PolicyReadings};
+use rscaler_command::{Attachment, CheckReport, PolicyReadings};
 use rscaler_model::testing::{file, name};
 use rscaler_model::*;
 
@@ -125,7 +125,33 @@ pub(crate) fn rows() -> Vec<Entry> {
         ),
         row("policy-readings-with-signs", prefix::POLICY_READINGS, name("web"), readings),
     ];
-    hosts.chain(others).chain(crate::scaling::golden::rows()).collect()
+    hosts.chain(others).chain(crate::scaling::golden::rows()).chain(of_kept_machines()).collect()
+}
+
+fn of_kept_machines() -> [Entry; 5] {
+    let host = Host { catch_up_progress: Some(Elapsed(5)), has_own_keys: true, ..Host::default() };
+    let machine = MachineFacts { is_launched_by_person: true, is_kept: true, ..MachineFacts::default() };
+    let mut withdrawals = testing::machines::withdrawals();
+    withdrawals.instances.values_mut().for_each(|withdrawal| withdrawal.awaits_standby = true);
+    let readings = PolicyReadings { without_series: [name("web01")].into(), ..policy_readings() };
+    let facts = CheckFacts { failed_jump: Some(1), has_nulls: true };
+    let at = Timestamp(1);
+    let check = CheckStatus {
+        last: at,
+        failure: None,
+        failures_in_row: 0,
+        failures_total: 0,
+        output: None,
+        full: None,
+        facts,
+    };
+    [
+        row("host-that-catches-up", prefix::HOSTS, name("web01"), host),
+        row("facts-of-a-kept-machine", prefix::MACHINE_FACTS, name("web01"), machine),
+        row("withdrawals-awaiting-standby", prefix::WITHDRAWALS, name("aws"), withdrawals),
+        row("policy-readings-without-series", prefix::POLICY_READINGS, name("web"), readings),
+        row("check-with-facts", prefix::CHECKS, (name("web01"), name("load1")), check),
+    ]
 }
 
 fn balancer() -> balancers::BalancerRecord {
@@ -141,4 +167,23 @@ fn balancer() -> balancers::BalancerRecord {
         drain_runs: [RunId(5)].into(),
         ..balancers::BalancerRecord::new(balancers::BalancerId::Host(name("lb")), Timestamp(1))
     }
+}
+
+#[test]
+fn the_parts_of_checks_are_what_they_were() {
+    let (at, facts) = (Timestamp(1), CheckFacts { failed_jump: Some(1), has_nulls: true });
+    let report = CheckReport { counter: name("load1"), at, failure: None, failures: 0, output: None, facts };
+    let pool_check = DeployNodeAction {
+        source: MachineSource::Profile(name("spare")),
+        ssh_profile: name("ops"),
+        jvms: Vec::new(),
+        labels: BTreeMap::new(),
+        steps: Vec::new(),
+        part: DeployPart::Check,
+        pool_host: Some("10.0.0.21".to_string()),
+    };
+    rscaler_codec::golden::check(
+        "checks",
+        vec![entry("report-with-facts", &report), entry("of-a-pool-host", &pool_check)],
+    );
 }

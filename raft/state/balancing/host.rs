@@ -50,6 +50,12 @@ pub(crate) struct Host {
     /// The planner's own encoded data about the host. `apply` never decodes it.
     #[since(level::GUARD)]
     pub(crate) record: Vec<u8>,
+    /// When a catch-up with `drain` last made progress on the host.
+    #[since(level::KEPT_MACHINES)]
+    pub(crate) catch_up_progress: Option<Elapsed>,
+    /// Whether the keys of the host's address were replaced while an older host had that address, too.
+    #[since(level::KEPT_MACHINES)]
+    pub(crate) has_own_keys: bool,
 }
 
 /// What is known about the work of a node that is being removed.

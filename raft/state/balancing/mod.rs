@@ -15,7 +15,6 @@ mod health;
 pub(crate) mod host;
 #[cfg(test)]
 pub(crate) mod service_test;
-mod silence;
 mod tables;
 pub mod target_groups;
 pub mod traffic;

@@ -76,6 +76,7 @@ fn report_check(driver: &mut Driver, node: &str, counter_name: &str, source: Cou
         failures: u32::from(!answers),
         failure: (!answers).then(|| (FailureKind::Unreachable, "no answer".to_string())),
         output: None,
+        facts: Default::default(),
     };
     let epoch = driver.state.assignment(&name(node)).unwrap().epoch;
     driver.apply(Command::Checks(CheckBatch { node: name(node), epoch, reports: vec![report] })).unwrap();

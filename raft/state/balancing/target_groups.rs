@@ -229,7 +229,7 @@ fn awaits_first_try(state: &State, node: &Name) -> bool {
 }
 
 fn can_catch_up(state: &State, node: &Name) -> bool {
-    lacks_only_release(state, node) && !state.is_silent(node)
+    lacks_only_release(state, node) && !state.reachability(node).is_silent()
 }
 
 fn is_pausing(state: &State, node: &Name) -> bool {
@@ -358,7 +358,7 @@ fn want_of_absent(state: &State, node: &Name, absences: &[Absence<'_>]) -> Want 
     // A host that does not answer can't get a missed release, so a standby for that release would never end.
     let is_for_health = absences.iter().all(|absence| {
         matches!(absence, Absence::Unhealthy | Absence::Silent | Absence::Failed)
-            || matches!(absence, Absence::Outdated(_)) && state.is_silent(node)
+            || matches!(absence, Absence::Outdated(_)) && state.reachability(node).is_silent()
     });
     if is_for_health { Want::Unhealthy } else { Want::Drained }
 }

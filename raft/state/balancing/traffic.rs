@@ -1,57 +1,44 @@
-//! Finds out whether the balancers send requests to a host that a job has put back into service. The `verify` action uses this; `apply`
+//! Collects how far a host that a job has put back into service has returned to its balancers. The `verify` action judges this; `apply`
 //! never does.
 
 use rscaler_command::Attachment;
 use rscaler_model::Name;
-use rscaler_model::holds::NotBack;
 
 use super::{Absence, balancers};
 use crate::State;
 use crate::release_source::is_rollback;
 
-/// How far a host has returned to its balancers.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Traffic {
-    /// The host is not ready for requests, or no balancer has been updated yet.
-    Pending(NotBack),
-    /// The host may get requests already, but not yet its full share.
-    Partial(NotBack),
-    /// There is nothing more to wait for.
-    Full,
-    /// The host will get no requests for a reason other than its health, such as a cordon.
-    Withheld,
+/// The facts about a host's return to its balancers.
+#[derive(Clone, Debug, Default)]
+pub struct Return<'a> {
+    pub absences: Vec<Absence<'a>>,
+    /// Whether AWS keeps the host out of its load balancers, and no job is the cause.
+    pub is_withheld: bool,
+    /// Whether the host's run waits for its return. It is `None` unless a job with `drain` has the host in its batch.
+    pub must_return: Option<bool>,
+    pub is_in_rollback: bool,
+    /// Whether some balancer may send requests to the host.
+    pub is_listed: bool,
+    /// Whether some balancer has yet to confirm that it does.
+    pub awaits_balancers: bool,
+    pub has_failing_balancer: bool,
+    /// Whether a balancer lists the host, but sends nothing to it.
+    pub is_reported_down: bool,
 }
 
-/// Returns how far a host has returned to its balancers. Only a job with `drain` waits for this.
-pub fn of(state: &State, host: &Name) -> Traffic {
-    let Some(cluster) = state.node(host).map(|node| &node.cluster) else { return Traffic::Withheld };
-    let absences = state.absences(host);
-    let is_kept_out_by_aws = matches!(state.attachment(host), Attachment::Withheld(_))
-        && state.run_awaiting_target(host).is_none();
-    if is_kept_out_by_aws || !absences.iter().all(is_for_health) {
-        return Traffic::Withheld;
-    }
-    let Some(turn) = state.balancing.host(host).turn else { return Traffic::Full };
-    let why = match absences.first() {
-        Some(Absence::Unproven | Absence::Untried) => return Traffic::Pending(NotBack::NoHealthyReading),
-        // The host was unhealthy before its batch, and the job has not fixed it, so the job does not wait for it.
-        Some(_) if !turn.must_return => return Traffic::Full,
-        Some(_) => NotBack::NoHealthyReading,
-        // A rollback does not wait for a balancer that is down.
-        None if state.awaits_balancers(cluster, host)
-            && balancers::has_failing_balancer(state, host)
-            && state.run(turn.run).is_some_and(|run| is_rollback(run)) =>
-        {
-            return Traffic::Withheld;
-        }
-        None if state.awaits_balancers(cluster, host) => NotBack::Unlisted,
-        None if balancers::is_reported_down(state, cluster, host) => NotBack::Unlisted,
-        None => return Traffic::Full,
-    };
-    if state.is_listed(cluster, host) { Traffic::Partial(why) } else { Traffic::Pending(why) }
-}
-
-fn is_for_health(absence: &Absence<'_>) -> bool {
-    use Absence::{Failed, Silent, Unhealthy, Unproven, Untried};
-    matches!(absence, Failed | Silent | Unhealthy | Unproven | Untried)
+/// Returns `None` if the host does not exist.
+pub fn of<'a>(state: &'a State, host: &Name) -> Option<Return<'a>> {
+    let cluster = &state.node(host)?.cluster;
+    let turn = state.balancing.host(host).turn;
+    Some(Return {
+        absences: state.absences(host),
+        is_withheld: matches!(state.attachment(host), Attachment::Withheld(_))
+            && state.run_awaiting_target(host).is_none(),
+        must_return: turn.map(|turn| turn.must_return),
+        is_in_rollback: turn.and_then(|turn| state.run(turn.run)).is_some_and(|run| is_rollback(run)),
+        is_listed: state.is_listed(cluster, host),
+        awaits_balancers: state.awaits_balancers(cluster, host),
+        has_failing_balancer: balancers::has_failing_balancer(state, host),
+        is_reported_down: balancers::is_reported_down(state, cluster, host),
+    })
 }

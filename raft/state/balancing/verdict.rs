@@ -35,7 +35,7 @@ pub(crate) fn of_rows(state: &State, host: &Name, row: &Host, machine: Option<&A
     let has_fault = health.failing_since.is_some()
         || last_check.is_some_and(|result| result != CheckResult::Passed)
         || machine.is_some_and(|machine| machine.is_failing() || machine.application.is_retiring)
-        || machine.is_none() && has_failing_reading(state, host) && state.is_silent(host);
+        || machine.is_none() && has_failing_reading(state, host) && state.reachability(host).is_silent();
     if has_fault {
         return Verdict::Suspect;
     }
@@ -96,7 +96,7 @@ pub(crate) fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name
 
 /// Whether a host should get requests. A cordon, a set-up or a removal excludes it at once. With any other absence, it stays a member only
 /// if the planner's guard keeps it.
-fn is_member(state: &State, host: &Name) -> bool {
+pub(crate) fn is_member(state: &State, host: &Name) -> bool {
     absences(state, host).into_iter().all(|absence| match absence {
         Absence::Cordoned(_) | Absence::SettingUp => false,
         // The host stays a member if a run has only reserved it, and the step that removes it has not run.
@@ -170,6 +170,15 @@ pub(crate) fn needs_reading(state: &State, host: &Name) -> bool {
     of(state, host) != Verdict::Healthy
         || has_failing_reading(state, host)
         || state.machine(host).is_some_and(|machine| !machine.application.is_proven)
+}
+
+/// Whether a host is new, or its last result of the health check is in doubt.
+pub fn awaits_proof(state: &State, host: &Name) -> bool {
+    let row = state.balancing.host(host);
+    matches!(
+        (row.health_gate, row.notes.last_check),
+        (Some((HealthGate::New, _)), _) | (_, Some(CheckResult::Unreadable))
+    )
 }
 
 /// Whether a machine is being replaced because nothing can run there any more.

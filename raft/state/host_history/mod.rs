@@ -13,13 +13,14 @@ use std::sync::Arc;
 
 use rscaler_model::{
     ActionKind, Argument, Arguments, Attempt, Cause, DAY, Event, HostRun, HostState, Incident, JobRun, Kind,
-    Name, NodeSelector, RolloutHost, Run, RunId, RunState, RunStep, SourceKind, StepPart, Target, Task,
-    TaskId, TaskState, Timestamp, short_line, step_title,
+    Name, NodeSelector, RolloutHost, Run, RunId, RunState, RunStep, StepPart, Target, Task, TaskId,
+    TaskState, Timestamp, short_line, step_title,
 };
 
 pub use self::stays::{Stay, Stays};
 use crate::State;
 use crate::history::subjects::only_cluster;
+pub use crate::release_source::is_rollback;
 use crate::task_facts::{checkpoint, failed_hosts};
 
 /// An incident keeps at most this many earlier runs, chosen from the last few of each person, schedule or trigger.
@@ -74,12 +75,6 @@ pub fn releases_to<'a>(state: &'a State, cluster: &Name, since: Timestamp) -> Ve
         }
     }
     found
-}
-
-/// Whether a run takes hosts back to an earlier release.
-pub fn is_rollback(run: &Run) -> bool {
-    let source = run.job.as_ref().and_then(|job| job.choices.source.as_ref());
-    source.is_some_and(|source| source.kind != SourceKind::Promotion)
 }
 
 /// The title of a rollback to the release with this title.

@@ -1,9 +1,9 @@
 //! Decides which hosts need a key check, and what they may do until it has an answer.
 
-use rscaler_model::{HostKeyPolicy, Kind, Name};
+use rscaler_model::{HostKeyPolicy, HostPath, Kind, Name};
 
 use super::changes::{ArrivedHost, HostChanges, await_key, cluster_uid_of};
-use super::{Departure, Lookup, awaits_key, inheritance};
+use super::{Departure, Lookup, awaits_key, hosts_at, inheritance};
 use crate::State;
 use crate::balancing::verdict::has_orders;
 use crate::releases::key_changes;
@@ -80,6 +80,20 @@ pub(super) fn may_be_former_machine(state: &State, _: &HostChanges, host: &Arriv
 pub(super) fn revoke_keys(state: &mut State, host: &Name) {
     if let Some(arrival) = state.identity.arrivals.get_mut(host) {
         arrival.are_keys_revoked = true;
+    }
+}
+
+/// Called before a person replaces or deletes the keys of an address. If hosts share the address and no key stays, the newest of them is
+/// another machine than the older ones, although they will all have the new keys.
+pub(super) fn note_new_keys(state: &mut State, path: &HostPath, keys: &[String]) {
+    let known = state.host_keys_at(path);
+    if known.is_empty() || keys.iter().any(|key| known.contains(key)) {
+        return;
+    }
+    let mut hosts = Vec::from_iter(hosts_at(state, path).cloned());
+    hosts.sort_by_key(|host| state.object(Kind::Node, host).map(|object| object.meta.uid));
+    for newer in hosts.iter().skip(1) {
+        state.balancing.change_host(newer, |row| row.has_own_keys = true);
     }
 }
 

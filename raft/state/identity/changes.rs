@@ -299,6 +299,6 @@ fn recent_copy(state: &State, departure: &Departure, deleted: &Object) -> Option
     let created = state.object(Kind::Node, copy)?.meta.created;
     let is_recent = created > deleted.meta.created && state.globals.clock.wall.since(created) < KEPT_FOR;
     let is_in_cluster = cluster_uid_of(state, copy) == Some(departure.stay.cluster_uid);
-    (is_recent && is_in_cluster && state.machine(copy).is_none() && copies.next().is_none())
-        .then(|| copy.clone())
+    let is_other_machine = state.machine(copy).is_some() || state.balancing.host(copy).has_own_keys;
+    (is_recent && is_in_cluster && !is_other_machine && copies.next().is_none()).then(|| copy.clone())
 }

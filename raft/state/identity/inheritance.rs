@@ -1,7 +1,7 @@
 //! Moves the service state of a machine from one host to another. A host's *orders* are its cordon and its stranding.
 
 use rscaler_model::health::HealthNotes;
-use rscaler_model::{Application, Elapsed, Kind, Name};
+use rscaler_model::{Application, Elapsed, Kind, Name, level};
 
 use crate::State;
 use crate::balancing::drains::Stranding;
@@ -19,11 +19,16 @@ pub fn is_worked_on(state: &State, node: &Name) -> bool {
     state.turn_of(node).is_some() || state.is_catching_up(node)
 }
 
-/// Returns the job that has drained a host and would continue without it if the host left. Returns `None` for a release, because a host
-/// that misses a release catches up and need not be stranded.
+/// Returns the job that has drained a host and would continue without it if the host left. A host that misses a release catches up, so
+/// a release counts only while its step may still be running there.
 pub(crate) fn unfinished_job(state: &State, node: &Name) -> Option<Stranding> {
     let turn = state.balancing.host(node).turn.filter(|turn| turn.is_drained)?;
-    let run = state.run(turn.run).filter(|run| state.cluster_released_by(run).is_none())?;
+    let run = state.run(turn.run)?;
+    if let Some(cluster) = state.cluster_released_by(run)
+        && (state.release_at_work_on(cluster, node).is_none() || state.level_in_log() < level::KEPT_MACHINES)
+    {
+        return None;
+    }
     Some(Stranding { run: run.id, job: run.job.as_ref()?.name.clone() })
 }
 

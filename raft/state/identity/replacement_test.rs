@@ -59,6 +59,16 @@ fn another_key_means_a_new_host_that_inherits_nothing() {
 }
 
 #[test]
+fn a_host_that_got_other_keys_inherits_no_cordon_when_the_old_host_is_deleted_later() {
+    let mut driver = site();
+    driver.pass(1000);
+    by_person(&mut driver, &[listed("c", 1)]);
+    trust(&mut driver, "c", "k9");
+    by_person(&mut driver, &[dropped("a")]);
+    assert!(driver.state.cordon(&name("c")).is_none());
+}
+
+#[test]
 fn the_balancers_learn_a_new_name_only_after_its_key_check() {
     for (editor, edit) in EDITORS {
         for (key, installs) in [("k2", 0), ("k9", 1)] {

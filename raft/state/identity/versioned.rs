@@ -16,5 +16,6 @@ crate::versioned_rules! {
         = arrivals::may_be_former_machine;
     fn candidates_in(state: &State, cluster: u64) -> Lookup = |_, cluster| Lookup::Cluster(cluster);
     fn identify(state: &mut State, index: u64, host: &Name, path: &HostPath, key: &str) = proof::identify;
+    fn note_new_keys(state: &mut State, path: &HostPath, keys: &[String]) = arrivals::note_new_keys;
     fn revoke_keys(state: &mut State, host: &Name) = arrivals::revoke_keys;
 }

@@ -270,7 +270,7 @@ pub(super) fn admit_run(state: &mut State, source: &(Kind, Name), run: &Run, sta
     let listed = state.messages.failures.get(source).map_or(0, |row| row.message.details.len());
     let is_crowding = listed >= Notification::DETAILS_MAX / 2
         && check::unreached_hosts(state, run)
-            .is_some_and(|hosts| hosts.iter().any(|host| state.has_unreachable_check(host)));
+            .is_some_and(|hosts| hosts.iter().any(|host| state.reachability(host).ssh_fault.is_some()));
     !is_crowding && !Check::new(state).is_repair_silenced(run)
 }
 

@@ -77,6 +77,7 @@ impl State {
             return Err(State::too_many(format!("at most {HOST_KEYS_MAX} keys of up to 4096 bytes")));
         }
         crate::releases::versioned::compare_keys(self, node, keys);
+        crate::identity::versioned::note_new_keys(self, &path, keys);
         self.forget_host_keys(node);
         let kind = if keys.is_empty() {
             // Revoke the keys for the identity check, too. Otherwise the host could make a revoked key trusted again by presenting it.

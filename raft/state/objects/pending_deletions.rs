@@ -166,7 +166,14 @@ mod tests {
             let epoch = driver.state.assignment(&node).unwrap().epoch;
             let at = driver.state.clock().wall;
             let counter = name("load1");
-            let report = CheckReport { counter, at, failure: None, failures: 0, output: None };
+            let report = CheckReport {
+                counter,
+                at,
+                failure: None,
+                failures: 0,
+                output: None,
+                facts: Default::default(),
+            };
             driver.apply(Command::Checks(CheckBatch { node, epoch, reports: vec![report] })).unwrap();
         }
         (driver, nodes)

@@ -122,6 +122,7 @@ fn a_node_that_is_back_with_another_key_is_an_event_beside_its_absence() {
             failures: u32::from(failure.is_some()),
             failure: failure.map(|(kind, why)| (kind, why.to_string())),
             output: None,
+            facts: Default::default(),
         };
         let batch = CheckBatch { node: name("web01"), epoch, reports: vec![report] };
         driver.apply(Command::Checks(batch)).unwrap();

@@ -10,6 +10,7 @@ use crate::balancing::HealthGate;
 use crate::balancing::host::{Backlog, InstallFailure};
 use crate::history::NewFact;
 use crate::planned_step::Planned;
+use crate::runs::rollouts::drain::WAIT_MAX;
 use crate::target_groups::has_target_groups;
 use crate::task_facts::has_failed_to_connect;
 use crate::text::shorten;
@@ -56,9 +57,11 @@ pub(crate) fn install(state: &mut State, cluster: &Name, host: &Name, number: u6
     if versioned::is_busy_with_release(state, cluster, host) {
         return;
     }
-    let serves = state.is_set_up(host) && state.balancing.host(host).backlog.is_none();
-    if serves && difference::needs_drain(state, cluster, &release) {
-        return difference::mark_outdated(state, host);
+    if state.is_set_up(host) && difference::needs_drain(state, cluster, &release) {
+        versioned::note_drain(state, host);
+        if state.balancing.host(host).backlog.is_none() {
+            return difference::mark_outdated(state, host);
+        }
     }
     match state.begin_catch_up(host, cluster, &release) {
         Ok(None) => {}
@@ -75,6 +78,11 @@ pub(crate) fn install(state: &mut State, cluster: &Name, host: &Name, number: u6
         }
     }
     state.release_held_steps();
+}
+
+pub(super) fn note_drain(state: &mut State, host: &Name) {
+    let now = state.globals.clock.elapsed;
+    state.balancing.change_host(host, |row| row.catch_up_progress = Some(now));
 }
 
 /// Records the result of a catch-up run that has ended.
@@ -154,7 +162,7 @@ pub(crate) fn fail(
     let Some(InstallFailure { reason, .. }) = state.balancing.host(host).install_failure.clone() else {
         return;
     };
-    state.balancing.change_host(host, |row| row.install_failure = None);
+    state.balancing.change_host(host, |row| (row.install_failure, row.catch_up_progress) = (None, None));
     if let Some(not_before) = retry_at {
         let failures = state
             .balancing
@@ -186,6 +194,17 @@ impl State {
             .cloned()
     }
 
+    /// A host that is out of service for a catch-up, in the cluster of `host`. Leaving and returning may each take [`WAIT_MAX`].
+    pub(crate) fn drained_for_catch_up(&self, host: &Name) -> Option<&Name> {
+        let cluster = &self.node(host)?.cluster;
+        self.nodes_of(cluster).find(|other| {
+            self.balancing.host(other).catch_up_progress.is_some_and(|at| {
+                let is_out = !self.is_in_service(other) || self.awaits_balancers(cluster, other);
+                is_out && (self.is_catching_up(other) || self.globals.clock.elapsed.since(at) < WAIT_MAX)
+            })
+        })
+    }
+
     pub(crate) fn is_catching_up(&self, node: &Name) -> bool {
         self.application(node).catch_up.is_some_and(|(run, _)| self.runs.open().contains(&run))
     }
@@ -207,8 +226,12 @@ impl State {
         }
         let health_gate =
             self.acts_on_health(cluster).then_some((HealthGate::Returning, self.globals.clock.wall));
+        let now = self.globals.clock.elapsed;
         self.change_service(node, |state| {
-            state.balancing.change_host(node, |host| (host.backlog, host.health_gate) = (None, health_gate));
+            state.balancing.change_host(node, |host| {
+                (host.backlog, host.health_gate) = (None, health_gate);
+                host.catch_up_progress = host.catch_up_progress.and(Some(now));
+            });
             // Clear the health state, because it was measured with the previous version.
             state.change_application(node, |application| {
                 (application.failing_since, application.is_unhealthy) = (None, false)

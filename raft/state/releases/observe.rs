@@ -77,7 +77,7 @@ fn lagging(state: &State, cluster: &Name, host: &Name, has_open_run: bool) -> Op
         is_stranded: row.stranding.is_some(),
         // A host that may inherit a cordon counts as silent until its SSH key is checked. The installation's own connection would reveal
         // the cordon too late.
-        is_silent: state.is_silent(host) || state.may_inherit_orders(host),
+        is_silent: state.reachability(host).is_silent() || state.may_inherit_orders(host),
         needs_drain,
         must_leave_first: row.backlog.is_some()
             && (needs_drain && is_listed || must_leave_first(state, cluster, host)),

@@ -86,7 +86,7 @@ fn store(
         // only have been renamed, and another may have caught up while the run waited. Neither may keep its version.
         let was_there = first.is_none_or(|first| state.was_there_for(host, first))
             || state.machine(host).is_none()
-                && (state.is_silent(host) || versioned::has_version(state, host, &job));
+                && (state.reachability(host).is_silent() || versioned::has_version(state, host, &job));
         was_there && !state.has_whole(host, &entry.release)
     });
     if is_wanted_already {

@@ -122,7 +122,7 @@ fn note_broken_hosts(state: &mut State, run: &Run) {
             && !state.is_drained_by_job(host)
             && !is_serving(state, host)
 // A host that is unreachable over SSH may still have a working application.
-&& !state.is_silent(host)
+&& !state.reachability(host).is_silent()
         {
             state.runs.change_run(run.id, |run| {
                 let progress = run.rollout.as_mut().and_then(|rollout| rollout.hosts.get_mut(host));
@@ -178,7 +178,7 @@ pub(crate) fn broken_host(state: &State, run: &Run, had_time: impl Fn(&Name) -> 
             && !progress.was_broken
             && state.is_unhealthy(host)
             && had_time(host)
-            && !state.is_silent(host)
+            && !state.reachability(host).is_silent()
     })?;
     Some(host.clone())
 }

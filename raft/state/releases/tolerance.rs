@@ -15,9 +15,10 @@ pub(super) fn has_begun(state: &State, run: &Run) -> bool {
 /// Whether a host is silent while another one answers. If none does, the fault is probably not the host's.
 pub(super) fn is_silent_alone(state: &State, cluster: &Name, host: &Name) -> bool {
     let mut others = state.nodes_of(cluster).take(WITNESSES_MAX);
-    state.is_silent(host)
-        && others
-            .any(|other| state.is_reached(other) && state.is_set_up(other) && state.cordon(other).is_none())
+    state.reachability(host).is_silent()
+        && others.any(|other| {
+            state.reachability(other).is_reached() && state.is_set_up(other) && state.cordon(other).is_none()
+        })
 }
 
 /// Records which hosts were already out of service. It is called before a step drains its hosts.

@@ -24,6 +24,7 @@ crate::versioned_rules! {
     fn each_second(state: &mut State) = |_| ();
     fn catch_up(state: &mut State, host: &Name, cluster: &Name, may_begin: bool) -> CatchUp
         = |state, host, cluster, _| catch_up::progress(state, host, cluster);
+    fn note_drain(state: &mut State, host: &Name) = catch_up::note_drain;
     fn host_left(state: &mut State, cluster: &Name, host: &Name) = |_, _, _| ();
     fn job_left(state: &mut State, job: &Name) = |_, _| ();
     fn is_unreachable(state: &State, run: &Run, cluster: &Name, host: &Name) -> bool

@@ -228,7 +228,10 @@ impl State {
         let is_dead = self
             .machine(node)
             .is_some_and(|machine| machine.is_failing() || machine.stage == MachineStage::Leaving);
-        is_dead || self.is_silent(node) || self.is_unhealthy(node) || self.cordon(node).is_some()
+        is_dead
+            || self.reachability(node).is_silent()
+            || self.is_unhealthy(node)
+            || self.cordon(node).is_some()
     }
 
     pub(crate) fn has_whole(&self, node: &Name, release: &Release) -> bool {

@@ -4,12 +4,21 @@ use rscaler_model::holds::StepWait;
 use rscaler_model::{HostState, Name, Run, RunId, RunStep, SourceKind, StepPart};
 
 use crate::State;
+use crate::clusters::is_serving;
 use crate::release_source::kind_of;
 use crate::runs::waiting::only_waits;
 
-/// The release for which a new machine waits. A paused release does not count, because it may take hours, even if
-/// its last task still runs. Nor does a release that can't drain the last serving host, because it waits for that very machine.
+/// The release for which a new machine waits. It waits for none while a batch has left no host serving: the release may then wait for a
+/// host that is overloaded, and recovers only with that very machine.
 pub(super) fn release_at_work(state: &State, cluster: &Name) -> Option<RunId> {
+    let run = first_at_work(state, cluster)?;
+    (!state.has_batch_in(cluster) || state.nodes_of(cluster).any(|host| is_serving(state, host)))
+        .then_some(run)
+}
+
+/// A paused release does not count, because it may take hours, even if its last task still runs. Nor does a release that can't drain the
+/// last serving host.
+pub(super) fn first_at_work(state: &State, cluster: &Name) -> Option<RunId> {
     state.open_releases(cluster).find(|run| is_at_work(state, run)).map(|run| run.id)
 }
 

@@ -53,7 +53,7 @@ crate::versioned_rules! {
         targets::note_left_out(state, id, nodes);
     };
     fn batch_to_drain(state: &State, waiting: Vec<Name>, size: usize, is_canary: bool) -> Vec<Name>
-        = |state, waiting, size, is_canary| last_host::batch_to_drain(state, waiting, size, is_canary, crate::balancing::verdict::is_kept);
+        = |state, waiting, size, is_canary| last_host::batch_to_drain(state, waiting, size, is_canary, last_host::cost_of_drain);
     fn skips_drain(state: &State, run: &Run, step: &RunStep, host: &Name, is_late: bool) -> bool
         = last_host::skips_drain;
     fn awaited_return(state: &State, run: &Run, host: &Name) -> Option<NotBack> = last_host::awaited_return;

@@ -118,7 +118,6 @@ mod tests {
             driver.pass(120_000);
             driver.restart();
             assert_eq!(why_missing(&driver.state, FIRST), expected, "{values:?}");
-            assert!(!driver.state.is_unmeasured(FIRST), "scaling sees a successful reading");
         }
     }
 

@@ -5,6 +5,7 @@ pub(super) mod former_nodes;
 mod frozen;
 pub(super) mod markers;
 mod metadata;
+pub(super) mod reachability;
 pub(super) mod sample_deletions;
 pub(super) mod sample_room;
 pub mod servers;
@@ -379,6 +380,7 @@ impl State {
             failures_total: old.as_ref().map_or(0, |o| o.failures_total) + u64::from(report.failures),
             output: report.output.clone().map(cut).or_else(|| old.as_ref().and_then(|o| o.output.clone())),
             full: old.as_ref().and_then(|old| old.full),
+            facts: report.facts,
             failure,
         };
         if unreachable && self.is_set_up(node) && self.is_new_failure(node, status.failure.as_ref()) {
@@ -388,7 +390,7 @@ impl State {
         self.samples.put_check(key, status);
         versioned::note_check(self, node, &report.counter, old.as_deref(), report.at);
         self.note_reachability(node, report.failure.as_ref().map(|(kind, _)| *kind));
-        if was_unreachable && !unreachable && !self.has_unreachable_check(node) {
+        if was_unreachable && !unreachable && self.reachability(node).ssh_fault.is_none() {
             self.record(Actor::System, NewFact::new(FactType::HostReachable).host(node));
         }
         self.notify(Notice::Check(node.clone(), report.counter.clone()));
@@ -402,13 +404,8 @@ impl State {
             Some((kind @ (FailureKind::HostKey | FailureKind::Authentication), _)) => {
                 !self.checks_of(node).any(|(_, check)| check.failure.as_ref().is_some_and(|(k, _)| k == kind))
             }
-            _ => !self.has_unreachable_check(node),
+            _ => self.reachability(node).ssh_fault.is_none(),
         }
-    }
-
-    /// Returns whether the last reading of any counter of a node has failed to connect or to log in.
-    pub fn has_unreachable_check(&self, node: &Name) -> bool {
-        self.checks_of(node).any(|(_, status)| is_unreachable(status.failure.as_ref()))
     }
 
     /// Whether there can be samples of a counter on a node.
@@ -472,10 +469,7 @@ fn keys_after(only: Option<&Name>, after: Option<&(Name, Name)>) -> impl RangeBo
 }
 
 fn is_unreachable(failure: Option<&(FailureKind, String)>) -> bool {
-    matches!(
-        failure,
-        Some((FailureKind::Unreachable | FailureKind::HostKey | FailureKind::Authentication, _))
-    )
+    failure.is_some_and(|(kind, _)| kind.is_of_ssh())
 }
 
 fn cut(mut output: CheckOutput) -> CheckOutput {

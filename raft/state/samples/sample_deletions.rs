@@ -248,6 +248,7 @@ mod tests {
             failure: failure.map(|kind| (kind, "no".to_string())),
             failures: u32::from(failure.is_some()),
             output: None,
+            facts: Default::default(),
         };
         driver
             .apply(Command::Checks(CheckBatch { node: name("web01"), epoch, reports: vec![report] }))

@@ -3,7 +3,7 @@
 //! A reading stores one series of [`STATUS`] for each server. So every peer knows the servers, also after a failover, and PromQL can put a
 //! server's own reason into its alert.
 
-use rscaler_model::{Cluster, CounterSource, Kind, Name, NamedServer, SeriesId, Value};
+use rscaler_model::{Cluster, CounterSource, Kind, Name, NamedServer, SeriesId};
 use rscaler_series::KeyRef;
 
 use crate::State;
@@ -149,18 +149,6 @@ pub fn pack_of<'a>(state: &'a State, counter: &Name) -> Option<&'a str> {
             state.object(Kind::Counter, counter)?.meta.labels.get(PACK).map(String::as_str)
         }
         _ => None,
-    }
-}
-
-/// Whether a counter honors configuration entries for single servers. The script of an earlier release does not.
-pub fn follows_names(state: &State, counter: &Name) -> bool {
-    match state.counter(counter).map(|spec| &spec.source) {
-        Some(CounterSource::Jvm(_)) => true,
-        Some(CounterSource::Ssh(ssh)) => match &ssh.script {
-            Value::Inline(script) => script.contains(NAMED),
-            _ => true,
-        },
-        _ => false,
     }
 }
 

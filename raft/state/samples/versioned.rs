@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{former_nodes, markers, sample_deletions, sample_room, ssh_outages};
+use super::{former_nodes, markers, reachability, sample_deletions, sample_room, ssh_outages};
 use crate::State;
 use crate::preview::Preview;
 use rscaler_model::{CheckStatus, Counter, CounterSource, Kind, Name, Node, Timestamp};
@@ -16,6 +16,7 @@ crate::versioned_rules! {
         = |_, counter, node| counter.is_measured_on(node) && !counter.passes_over(node);
     fn note_check(state: &mut State, node: &Name, counter: &Name, before: Option<&CheckStatus>, at: Timestamp)
         = ssh_outages::note_check;
+    fn failed_hop<'a>(state: &'a State, host: &Name, check: &CheckStatus) -> Option<&'a Name> = reachability::failed_hop;
     fn record_marker(state: &mut State, series: SeriesId, marker: f64) = markers::record;
     fn record_deletion(state: &mut State, deleted: &[(SeriesId, Arc<SeriesKey>)]) = sample_deletions::record;
     fn expire_interval(state: &State) -> Duration = super::expire_interval;

@@ -135,6 +135,7 @@ pub(crate) fn read_with(
         results: [(purpose, Ok(values))].into(),
         unmatched: BTreeMap::new(),
         data_statuses: [(purpose, data_statuses.collect())].into(),
+        without_series: Default::default(),
     };
     driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();
 }

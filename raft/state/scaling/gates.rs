@@ -34,6 +34,11 @@ impl State {
         let Some(machine) = self.machine(node).filter(|machine| machine.run == Some(run.id)).cloned() else {
             return Gate::Open;
         };
+        if super::versioned::must_keep(self, run, index as usize, node) {
+            return Gate::Failed(format!(
+                "it was not run, and `{node}` is kept, because an earlier step has failed"
+            ));
+        }
         let kind_of = |step: &RunStep| self.plan(&step.plan).map(|action| &action.kind);
         let first = first_part(run, index).and_then(kind_of);
         let own = kind_of(&run.steps[index as usize]);

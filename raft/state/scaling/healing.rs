@@ -7,6 +7,7 @@ use super::versioned;
 use crate::State;
 use crate::balancing::verdict::is_given_up_for_dead;
 use crate::history::NewFact;
+use crate::samples::reachability::is_answer;
 use crate::text::shorten;
 use rscaler_command::{MachineSeen, MachineState, Outcome, Reply};
 use rscaler_model::{
@@ -17,12 +18,6 @@ use rscaler_model::{
 pub(super) const TAKEN_BACK: &str = "its provider takes it back";
 
 impl State {
-    /// Returns whether the checks of a node show that it answers.
-    pub fn is_reached(&self, node: &Name) -> bool {
-        !self.has_unreachable_check(node)
-            && self.checks_of(node).any(|(_, check)| is_answer(check.failure.as_ref().map(|(kind, _)| *kind)))
-    }
-
     /// Records since when a host has been unreachable, and which peers failed to reach it. Does nothing if the control plane did not launch
     /// the host's machine.
     pub(crate) fn note_reachability(&mut self, node: &Name, failure: Option<FailureKind>) {
@@ -30,7 +25,7 @@ impl State {
         let now = self.globals.clock.wall;
         let answers = is_answer(failure);
         let since = if answers { now } else { machine.unreachable.unwrap_or(now) };
-        let since = self.has_unreachable_check(node).then_some(since);
+        let since = self.reachability(node).ssh_fault.is_some().then_some(since);
         let mut peers = machine.unreached_by.clone();
         if since.is_none() || answers {
             peers.clear();
@@ -174,16 +169,6 @@ impl State {
     fn record_machine_event(&mut self, node: &Name, fact: NewFact) {
         self.record(Actor::System, fact.host(node));
     }
-}
-
-/// Whether this result of a check shows that the host answered. A refused login counts as an answer: the SSH profile is probably wrong, and
-/// a new machine would not help.
-fn is_answer(failure: Option<FailureKind>) -> bool {
-    use FailureKind::{Authentication, Exit, HostKey, Incomplete, Parse, Partly, TooMuchOutput};
-    matches!(
-        failure,
-        None | Some(Authentication | HostKey | Exit | Parse | Partly | Incomplete | TooMuchOutput)
-    )
 }
 
 impl State {

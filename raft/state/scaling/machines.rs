@@ -29,7 +29,7 @@ pub struct ClusterSize {
     pub replaced: u32,
     /// Machines that are being removed.
     pub leaving: u32,
-    /// How many of the `leaving` machines have had a failed removal, or are still listed by a failing balancer.
+    /// How many of the `leaving` machines have a failed removal that is repeated, or are still listed by a failing balancer.
     pub stuck: u32,
 }
 
@@ -69,8 +69,9 @@ impl State {
                 MachineStage::InService => size.serving += u32::from(self.is_capacity(node)),
                 MachineStage::Leaving => {
                     size.leaving += 1;
-                    let is_kept = self.balancing_failure(cluster).is_some() && self.is_listed(cluster, node);
-                    size.stuck += u32::from(machine.failures > 0 || is_kept);
+                    let is_listed =
+                        self.balancing_failure(cluster).is_some() && self.is_listed(cluster, node);
+                    size.stuck += u32::from(machine.failures > 0 && !machine.is_kept() || is_listed);
                 }
                 _ => {
                     size.coming += 1;
@@ -195,6 +196,8 @@ impl State {
                 application: Default::default(),
             };
             self.put_machine(&node, Some(machine));
+            let is_by_person = versioned::is_by_person(self, cause);
+            self.change_facts(&node, |facts| facts.is_launched_by_person = is_by_person);
         }
         for node in places.leaving {
             self.change_machine(&node, |machine| {

@@ -100,7 +100,7 @@ impl State {
             let leave = self.removal_part(step, remove, node, RemovePart::LeaveService);
             steps.push(step.part(leave, &at, false));
             for MachineStep { action, target, with, .. } in &remove.steps {
-                // Continue after a failed step, because the host is removed in any case.
+                // After a failed step, the gate of the next one decides whether the removal goes on.
                 let named = self.plan_named(action, target.as_ref().unwrap_or(&at), OnFailure::Continue)?;
                 steps.push(named.inside(step).also_with(with));
             }
@@ -302,6 +302,11 @@ impl State {
         without: &[Name],
     ) -> Option<Name> {
         versioned::choose_leaving(self, cluster, choose, without)
+    }
+
+    /// Whether scaling must leave a machine alone.
+    pub(crate) fn is_exempt(&self, node: &Name) -> bool {
+        self.is_protected(node) || self.machine(node).is_some_and(|machine| machine.is_launched_by_person())
     }
 
     pub(crate) fn is_protected(&self, node: &Name) -> bool {

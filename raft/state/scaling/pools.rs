@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::State;
 use rscaler_model::{
-    ActionKind, DeployPart, HostKeyPolicy, Machine, MachineProfile, MachineSource, Name, RecordedKeys,
-    ScalingPolicy, Supply,
+    ActionKind, DeployNodeAction, DeployPart, HostKeyPolicy, Machine, MachineProfile, MachineSource, Name,
+    RecordedKeys, ScalingPolicy, Supply, Target,
 };
 
 impl State {
@@ -17,7 +17,7 @@ impl State {
 
     /// Returns the free hosts of a pool. A host is free if no machine of any pool uses it, except the machine of `node`, and no configured
     /// host has its address.
-    pub(super) fn free_hosts<'a>(&self, hosts: &'a [String], node: Option<&Name>) -> Vec<&'a String> {
+    pub fn free_hosts<'a>(&self, hosts: &'a [String], node: Option<&Name>) -> Vec<&'a String> {
         let others = self.machines().filter(|(other, _)| Some(*other) != node);
         let mut held = BTreeMap::<String, Vec<_>>::new();
         for host in others.filter_map(|(other, _)| self.standby_host(other)) {
@@ -54,16 +54,9 @@ impl State {
         }
     }
 
-    /// The pool hosts that the launch of `node` may use. A profile check prefers hosts whose SSH keys are not recorded yet.
+    /// The pool hosts that the launch of `node` may use.
     pub(super) fn hosts_for<'a>(&self, hosts: &'a [String], node: &Name) -> Vec<&'a String> {
-        let free = self.free_hosts(hosts, Some(node));
-        let known = self
-            .machine(node)
-            .filter(|machine| self.is_check(machine))
-            .and_then(|machine| self.scaling.pool_keys.get(profile_of(machine)?));
-        let unknown: Vec<_> =
-            free.iter().copied().filter(|host| known.is_some_and(|keys| !keys.contains_key(*host))).collect();
-        if unknown.is_empty() { free } else { unknown }
+        super::versioned::hosts_for(self, self.free_hosts(hosts, Some(node)), node)
     }
 
     /// The pool from which a policy gets its machines, if none of its hosts is free.
@@ -91,17 +84,9 @@ impl State {
             && profile.options.host_authorities.is_empty()
     }
 
-    /// How many free hosts of a pool have no recorded keys.
-    pub fn unknown_hosts(&self, profile: &Name) -> usize {
-        let Some(Supply::Pool { hosts, .. }) = self.machine_profile(profile).map(|profile| &profile.supply)
-        else {
-            return 0;
-        };
-        let known = self.scaling.pool_keys.get(profile);
-        self.free_hosts(hosts, None)
-            .into_iter()
-            .filter(|host| known.is_none_or(|keys| !keys.contains_key(*host)))
-            .count()
+    /// Whether a pool has recorded the keys of one of its hosts.
+    pub fn has_pool_keys(&self, profile: &Name, host: &str) -> bool {
+        self.scaling.pool_keys.get(profile).is_some_and(|keys| keys.contains_key(host))
     }
 
     /// Called when the SSH keys of a host have changed. Stores the keys of a standby host with its pool, so that they are kept when the
@@ -154,7 +139,19 @@ impl State {
     }
 }
 
-fn profile_of(machine: &Machine) -> Option<&Name> {
+/// Narrows the `free` hosts of a pool to the one that the launch of `node` is to check, if any.
+pub(super) fn checked_host<'a>(state: &State, mut free: Vec<&'a String>, node: &Name) -> Vec<&'a String> {
+    let steps = state.machine(node).and_then(|machine| state.run(machine.made_by)).map(|run| &run.steps);
+    let step = steps.into_iter().flatten().find(|step| step.target == Target::Named(node.clone()));
+    if let Some(ActionKind::DeployNode(DeployNodeAction { pool_host: Some(wanted), .. })) =
+        step.and_then(|step| Some(&state.plan(&step.plan)?.kind))
+    {
+        free.retain(|host| *host == wanted);
+    }
+    free
+}
+
+pub(super) fn profile_of(machine: &Machine) -> Option<&Name> {
     machine.source.profile().map(|(_, name)| name)
 }
 

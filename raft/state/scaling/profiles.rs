@@ -2,35 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::removals::removal;
 use crate::State;
 use rscaler_command::Rejection;
-use rscaler_model::{
-    Action, ActionKind, DeployNodeAction, DeployPart, Kind, Machine, MachineProfile, MachineSource, Name,
-    RemovePart, Retry,
-};
+use rscaler_model::{Kind, Machine, MachineProfile, MachineSource, Name};
 
 /// How many retired tokens are kept for each profile. This is enough, because a machine that appears late does so within minutes.
 const RETIRED_MAX: usize = 256;
-
-/// The action that makes a machine of a profile, logs in to it, and deletes it. As a run, it leaves no machine behind if a peer dies.
-pub fn profile_check(profile: Name, ssh_profile: Name) -> Action {
-    let (jvms, labels, steps) = Default::default();
-    let deploy = DeployNodeAction {
-        source: MachineSource::Profile(profile),
-        ssh_profile,
-        jvms,
-        labels,
-        steps,
-        part: DeployPart::Check,
-    };
-    let usual = removal(RemovePart::Terminate, None);
-    Action {
-        kind: ActionKind::DeployNode(deploy),
-        retry: Retry { attempts: 1, ..usual.retry.clone() },
-        ..usual
-    }
-}
 
 impl State {
     /// The machine profile with this name.

@@ -16,7 +16,7 @@ impl State {
             return Vec::new();
         };
         let old = self.machines_of(cluster).filter(|(node, machine)| {
-            renewal.means(machine) && machine.stage != MachineStage::Leaving && !self.is_protected(node)
+            renewal.means(machine) && machine.stage != MachineStage::Leaving && !self.is_exempt(node)
         });
         let mut old: Vec<_> = old.collect();
         old.sort_by_key(|(_, machine)| machine.made_by);
@@ -55,6 +55,12 @@ impl State {
     /// Replaces one machine at a person's request. No rate limit applies, because the person has chosen the machine.
     pub(crate) fn replace_by_hand(&mut self, origin: &Origin, node: &Name) -> Outcome {
         let cluster = self.node(node).ok_or_else(|| Rejection::not_found("host", node))?.cluster.clone();
+        if self.machine(node).is_some_and(|machine| machine.is_kept()) {
+            self.change_facts(node, |facts| facts.is_kept = false);
+            self.change_machine(node, |machine| machine.not_before = Default::default());
+            self.set_waiting(node, None);
+            return self.force_removal(origin, node);
+        }
         self.acting_policy(&cluster)?;
         let why = match self.machine(node) {
             None if self.disowned_machine(node).is_some() => {
@@ -69,9 +75,7 @@ impl State {
                     && self.has_rotation()
                     && self.lacks_sign_of_work(&cluster, node) =>
             {
-                self.balancing.change_host(node, |host| host.leaving.is_idle = true);
-                self.record(origin.clone(), NewFact::new(FactType::RemovalForced).host(node));
-                return Ok(Reply::Done);
+                return self.force_removal(origin, node);
             }
             Some(machine) if machine.stage != MachineStage::InService => "is not in service",
             Some(_) if self.is_protected(node) => "has the label `protected: \"true\"`",
@@ -85,6 +89,13 @@ impl State {
             }
         };
         Err(Rejection::conflict(format!("host `{node}` {why}")))
+    }
+
+    /// Lets a leaving machine be deleted, although no sample shows that it is idle.
+    fn force_removal(&mut self, origin: &Origin, node: &Name) -> Outcome {
+        self.balancing.change_host(node, |host| host.leaving.is_idle = true);
+        self.record(origin.clone(), NewFact::new(FactType::RemovalForced).host(node));
+        Ok(Reply::Done)
     }
 
     pub(crate) fn change_renewal(

@@ -21,6 +21,7 @@ pub(crate) fn deploy(steps: &[&str]) -> Spec {
             labels: Default::default(),
             steps: steps.iter().map(|step| name(step).into()).collect(),
             part: DeployPart::Launch,
+            pool_host: None,
         });
         action.on_executor_loss = OnExecutorLoss::Retry;
     })))
@@ -652,6 +653,7 @@ pub(crate) fn check(driver: &mut Driver, node: &str, failure: Option<FailureKind
         failures: u32::from(failure.is_some()),
         failure: failure.map(|kind| (kind, "no answer".to_string())),
         output: None,
+        facts: Default::default(),
     };
     let epoch = driver.state.assignment(&name(node)).unwrap().epoch;
     driver.apply(Command::Checks(CheckBatch { node: name(node), epoch, reports: vec![report] })).unwrap();

@@ -2,7 +2,7 @@
 
 use super::readings::Values;
 use super::versioned;
-use crate::{Absence, State};
+use crate::{Absence, Missing, State, why_missing};
 use rscaler_command::PolicyReadings;
 use rscaler_decide::hold;
 use rscaler_decide::scale::{self, Situation, Verdict};
@@ -185,7 +185,7 @@ impl State {
         })
     }
 
-    /// Whether a node has had values for the rule at `position`, and has none now.
+    /// Whether a node should have a value for the rule at `position`, but was not measured.
     fn has_stopped_reporting(
         &self,
         node: &Name,
@@ -194,9 +194,13 @@ impl State {
         readings: Option<&PolicyReadings>,
     ) -> bool {
         match measure.source.counter() {
-            Some(_) => {
-                self.value_at(measure, node.as_str()).is_none()
-                    && self.series_at(measure, node.as_str()).any(|id| self.was_recently_measured(id))
+            Some(counter) => {
+                let has_value = self.value_at(measure, node.as_str()).is_some();
+                let mut series = self.series_at(measure, node.as_str()).peekable();
+                series.peek().is_none() && self.has_nulls(node, counter)
+                    || series.any(|id| {
+                        self.was_recently_measured(id) && versioned::lacks_value(self, id, has_value)
+                    })
             }
             None => readings.is_some_and(|readings| {
                 readings.data_status(Purpose::of_rule(position), Some(node)).is_some()
@@ -204,10 +208,9 @@ impl State {
         }
     }
 
-    /// Whether a series has had a sample within a day, and no complete reading has ended it.
+    /// Whether a series has had a sample within a day.
     fn was_recently_measured(&self, id: SeriesId) -> bool {
         self.series.latest(id).is_some_and(|(at, _)| self.globals.clock.wall.since(Timestamp(at)) < DAY)
-            && self.is_unmeasured(id)
     }
 
     /// Returns the time of the oldest sample that is used for a measure.
@@ -234,7 +237,7 @@ impl State {
     /// Like `may_go`, but does not check whether the cluster has a running batch. That check reads the batches of all clusters, so a loop
     /// over hosts should do it only once.
     pub(super) fn may_go_between_batches(&self, cluster: &Name, node: &Name) -> bool {
-        !self.is_protected(node) && self.is_capacity(node) && !self.is_busy(cluster, node)
+        !self.is_exempt(node) && self.is_capacity(node) && !self.is_busy(cluster, node)
     }
 
     /// Returns the value of a measure for the whole cluster, unless the measure has values for single nodes.
@@ -378,6 +381,12 @@ impl State {
         };
         self.value_at(&measure, node.as_str())
     }
+}
+
+/// Whether a series was not measured. `has_value` says whether its host has another value for the same rule.
+pub(super) fn lacks_value(state: &State, id: SeriesId, has_value: bool) -> bool {
+    let why = why_missing(state, id);
+    why == Missing::NoValue || why == Missing::NoReading && !has_value
 }
 
 /// Whether a rule asks for more than `desired` nodes at this value, and at any higher one.

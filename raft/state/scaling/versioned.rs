@@ -7,7 +7,9 @@ use crate::runs::held_steps::Gate;
 use crate::{Notice, State};
 use rscaler_command::PolicyReadings;
 use rscaler_decide::scale::Situation;
-use rscaler_model::{Choose, Load, Machine, Name, Object, Run, Scaling, ScalingPolicy, Timestamp};
+use rscaler_model::{
+    Cause, Choose, Load, Machine, Name, Object, Run, RunOwner, Scaling, ScalingPolicy, SeriesId, Timestamp,
+};
 
 crate::versioned_rules! {
     fn is_planned(state: &State, cluster: &Name) -> bool = needs_planner;
@@ -31,6 +33,10 @@ crate::versioned_rules! {
     fn owe_removal_steps(state: &mut State, host: &Name, machine: &Machine) = State::owe_removal_steps;
     fn remember_removal(state: &mut State, host: &Name) = State::remember_removal;
     fn size_without_hold(state: &State, row: &Scaling) -> Option<u32> = schedules::size_without_hold;
+    fn lacks_value(state: &State, series: SeriesId, has_value: bool) -> bool = super::situation::lacks_value;
+    fn is_by_person(state: &State, cause: &Cause) -> bool = |_, cause| matches!(cause.owner(), RunOwner::Actor(_));
+    fn hosts_for<'a>(state: &State, free: Vec<&'a String>, host: &Name) -> Vec<&'a String> = super::pools::checked_host;
+    fn must_keep(state: &State, run: &Run, step: usize, host: &Name) -> bool = super::removals::kept::must_keep;
     fn measured_since(state: &State, before: &Object, after: &ScalingPolicy) -> Option<Timestamp>
         = scaling_history::measured_since;
 }

@@ -65,6 +65,7 @@ impl World {
                 labels: Default::default(),
                 steps: Vec::new(),
                 part: DeployPart::Launch,
+                pool_host: None,
             });
         });
         driver.put("add", Spec::Action(Arc::new(deploy)));

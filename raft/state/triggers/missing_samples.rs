@@ -52,7 +52,7 @@ fn has_reading_failed(state: &State, id: SeriesId) -> Option<bool> {
             let has_check_failed =
                 check.is_some_and(|check| check.failure.is_some() || check.plugin_alert(counter).is_some());
             let is_query = matches!(counter.source, CounterSource::Query(_));
-            Some(has_check_failed || is_query && state.has_unreachable_check(&node))
+            Some(has_check_failed || is_query && state.reachability(&node).ssh_fault.is_some())
         }
         Owner::Cluster(cluster) => {
             let cluster = Name::new(cluster).ok().filter(|cluster| counter.covers(cluster))?;
@@ -64,10 +64,10 @@ fn has_reading_failed(state: &State, id: SeriesId) -> Option<bool> {
 }
 
 impl State {
-    /// Whether a series without a current sample may still exist, because its readings have failed or have not arrived. Returns false if
-    /// its counter or its host was removed, or if a successful reading has no value for it.
-    pub fn is_unmeasured(&self, id: SeriesId) -> bool {
-        why_missing(self, id) == Missing::NoReading
+    /// Whether the last reading of a counter on a host has named a value without a number. A series that has never had a number leaves
+    /// no other trace.
+    pub fn has_nulls(&self, host: &Name, counter: &Name) -> bool {
+        self.samples.checks().get(&(host.clone(), counter.clone())).is_some_and(|check| check.facts.has_nulls)
     }
 
     /// Whether the series `up` of the same target says that its last reading has failed.

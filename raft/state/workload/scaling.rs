@@ -44,6 +44,7 @@ pub fn shrinking_cluster(machines: usize) -> State {
         results: [(Purpose::Unhealthy, Ok(Default::default()))].into(),
         unmatched: Default::default(),
         data_statuses: Default::default(),
+        without_series: Default::default(),
     };
     state.take_policy_readings(&readings).unwrap();
     state
@@ -58,6 +59,7 @@ impl Workload<'_> {
             labels: Default::default(),
             steps: Vec::new(),
             part: DeployPart::Launch,
+            pool_host: None,
         };
         let deploy = command(|action| action.kind = ActionKind::DeployNode(deploy));
         let counter = name(&self.counter(0));
@@ -112,6 +114,7 @@ impl Workload<'_> {
             results,
             unmatched,
             data_statuses,
+            without_series: Default::default(),
         };
         self.apply("the readings of a policy", Command::ReadPolicy(Box::new(readings))).unwrap();
         let replace = Command::ReplaceNode(name(&self.node(0)));

@@ -109,7 +109,8 @@ impl Results {
 /// Whether `place` is a host that peers read, and that does not answer. If such a host has no result at all, none of its series counts as
 /// gone, because not every query can be traced back to its inputs. A host that only pushes samples has no checks, so it is never down.
 fn is_host_down(state: &State, place: &str) -> bool {
-    Name::new(place).is_ok_and(|node| state.checks_of(&node).next().is_some() && !state.is_reached(&node))
+    Name::new(place)
+        .is_ok_and(|node| state.checks_of(&node).next().is_some() && !state.reachability(&node).is_reached())
 }
 
 /// Evaluates the query, and then finds out why series are missing from its results. Each of the two steps blocks for at most the counter's

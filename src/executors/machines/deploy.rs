@@ -33,6 +33,15 @@ const CONSOLE_LINES: usize = 15;
 #[async_trait]
 impl Executor<DeployNodeAction> for MachineExecutor {
     async fn execute(&self, action: &DeployNodeAction, work: &Work) -> Ending {
+        if let Some(host) = &action.pool_host
+            && self.handle.read(|state| {
+                state.free_hosts(std::slice::from_ref(host), work.task.node.as_ref()).is_empty()
+            })
+        {
+            let why = format!("{host} is not checked, because a host uses this address");
+            work.output.note(&why);
+            return ending(EndingResult::Succeeded, None, &why);
+        }
         let done = match action.part {
             DeployPart::Launch | DeployPart::Check => self.launch(work).await,
             DeployPart::EnterService => self.enter_service(work).await,
@@ -161,6 +170,9 @@ impl MachineExecutor {
                 }
                 Err(error) => describe_login_error(&error, &job.machine.source),
             };
+            if is_check(work) && !job.provider.boots() {
+                bail!(why);
+            }
             job.report_waiting(work, "could not log in yet", &why).await;
             if seen_alive.elapsed() > ALIVE_PERIOD {
                 if !job.provider.boots() {
@@ -182,7 +194,7 @@ impl MachineExecutor {
     /// Whether this is the check of a pool, by which a person trusts the key of a host that has none recorded.
     fn records_key(&self, job: &Job, work: &Work) -> bool {
         let ActionKind::DeployNode(deploy) = &work.action.kind else { return false };
-        if deploy.part != DeployPart::Check || !job.provider.is_pool() {
+        if !is_check(work) || !job.provider.is_pool() {
             return false;
         }
         self.handle.read(|state| {
@@ -206,6 +218,10 @@ impl MachineExecutor {
         reached(work, MachineStage::InService).await?;
         Ok(job.node.clone())
     }
+}
+
+fn is_check(work: &Work) -> bool {
+    matches!(&work.action.kind, ActionKind::DeployNode(deploy) if deploy.part == DeployPart::Check)
 }
 
 async fn until_running(job: &Job, instance: &str, work: &Work) -> anyhow::Result<Start> {

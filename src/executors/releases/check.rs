@@ -13,8 +13,7 @@ use rscaler_handle::{Handle, wall_clock};
 use rscaler_model::{CheckAction, Name, Run, Task, Timestamp, matches_any};
 use rscaler_querier::host_checks::{self, health};
 use rscaler_querier::verification::NO_READING;
-use rscaler_state::clusters::is_serving;
-use rscaler_state::{Absence, State, was_absent};
+use rscaler_state::State;
 use rscaler_types::Span;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -236,13 +235,8 @@ impl Demands {
                 checks.entry(name).or_default().insert(counter.clone());
             }
         }
-        // A host that was out of service for a fault of its own says nothing about the release, as long as a serving one can.
-        let cluster = &state.node(host)?.cluster;
-        let has_check = state.acts_on_health(cluster);
-        let is_excused = has_check
-            && was_absent(state, run.id, host)
-            && !state.absences(host).iter().any(|absence| matches!(absence, Absence::Stranded(..)))
-            && state.nodes_of(cluster).any(|other| is_serving(state, other));
+        let has_check = state.acts_on_health(&state.node(host)?.cluster);
+        let is_excused = has_check && health::is_excused(state, run.id, host);
         Some(Demands { health: has_check && !is_excused, is_excused, checks })
     }
 

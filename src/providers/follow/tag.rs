@@ -157,7 +157,7 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
         let is_from_backup = is_restored && state.cordon(name).is_none();
         let should_answer = is_from_backup || state.checks_of(name).next().is_some();
         // If no instance has the tag, the profile may have the wrong region or credentials.
-        let is_silent = !running.is_empty() && should_answer && !state.is_reached(name);
+        let is_silent = !running.is_empty() && should_answer && !state.reachability(name).is_reached();
         compared.absent.push(AbsentNode {
             node: name.clone(),
             version: object.meta.version,

@@ -96,7 +96,7 @@ impl Comparer<'_> {
             match listed.get(instance) {
                 // A cordoned machine does not count as deleted, because a provider may not list a machine that people have stopped.
                 None if state.cordon(node).is_some() => {}
-                None if listed.is_empty() && state.is_reached(node) => {
+                None if listed.is_empty() && state.reachability(node).is_reached() => {
                     return Err(CompareError::EmptyList { node: node.clone() });
                 }
                 None => gone.push(Difference::Gone(instance.clone())),

@@ -64,6 +64,7 @@ impl Site {
                 labels: BTreeMap::new(),
                 steps: Vec::new(),
                 part: DeployPart::Launch,
+                pool_host: None,
             });
         });
         site.driver.put("add", Spec::Action(Arc::new(add)));

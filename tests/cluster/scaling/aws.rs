@@ -6,6 +6,18 @@ use rscaler_test_support::ec2::Cloud;
 use rscaler_test_support::plane::Plane;
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_profile_that_only_follows_a_group_gets_no_right_to_launch() {
+    let plane = Plane::start_with(1, &[("AWS_EC2_METADATA_DISABLED", "true")]).await;
+    plane.apply(
+        "{kind: ec2-profile, name: shop, region: eu-west-1, launch_template: web, endpoint_url: 'http://127.0.0.1:1'}\n---\n\
+         {kind: cluster, name: shop, follow: {ec2_profile: shop, tag: 'aws:autoscaling:groupName=web'}}",
+    );
+    let policy = plane.cli_ok(&["ec2", "policy", "shop"]);
+    assert!(policy.contains("ec2:DescribeInstances"), "{policy}");
+    assert!(!policy.contains("ec2:RunInstances") && !policy.contains("ec2:TerminateInstances"), "{policy}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_check_names_the_peer_that_has_no_credentials() {
     let cloud = Cloud::start().await;

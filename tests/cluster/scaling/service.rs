@@ -59,7 +59,7 @@ async fn a_host_that_a_person_has_added_leaves_the_balancer_and_returns_with_the
     file_has(&host, "members", "h1\th2\n").await;
 
     plane.cli_ok(&["cordon", "host/h1", "--reason", "new disk", "--for", "2h"]);
-    file_has(&host, "members", "h2\n").await;
+    assert_eq!(host.read("members").unwrap(), "h2\n");
     assert!(plane.cli_ok(&["describe", "host", "h1"]).contains("new disk"));
     let job = |name: &str, metric: &str| {
         let condition = format!(r#"{metric}{{cluster="$own"}} == 1"#);
@@ -89,6 +89,41 @@ async fn a_host_that_a_person_has_added_leaves_the_balancer_and_returns_with_the
 
 #[tokio::test]
 #[ignore = "slow, needs moto, venv, puppet, clients"]
+async fn a_cordon_fails_and_stays_if_a_balancer_refuses_or_misses_its_list() {
+    let (plane, host) = start(1).await;
+    let node = |name: &str, cluster: &str, number: u8| json!({"kind": "node", "name": name, "cluster": cluster, "hostname": format!("127.0.9.{number}"), "ssh_profile": "ops"});
+    let script = r#"test ! -e "$RSCALER_DIR/refuse"; echo "$RSCALER_MEMBERS" | cut -d' ' -f1 | paste -s >"$RSCALER_DIR/$RSCALER_NODE""#;
+    apply(
+        &plane,
+        json!([
+            node("h1", "web", 1), node("h2", "web", 2), node("h3", "web", 3), node("lb1", "front", 4), node("lb2", "front", 5),
+            command("balance", script),
+            {"kind": "cluster", "name": "front"},
+            {"kind": "cluster", "name": "web", "balancers": [{"action": "balance", "target": {"cluster": "front"}}]},
+        ]),
+    );
+    for balancer in ["lb1", "lb2"] {
+        file_has(&host, balancer, "h1\th2\th3\n").await;
+    }
+    let refusal = |host: &str| {
+        let output = plane.cli(&["cordon", host]);
+        assert_eq!(output.status.code(), Some(1), "{output:?}");
+        String::from_utf8(output.stderr).unwrap()
+    };
+    plane.cli_ok(&["cordon", "lb2"]);
+    assert!(refusal("h1").contains("uncordon lb2"));
+    file_has(&host, "lb1", "h2\th3\n").await;
+    plane.cli_ok(&["uncordon", "lb2"]);
+    file_has(&host, "lb2", "h2\th3\n").await;
+
+    host.write("refuse", "");
+    assert!(refusal("h2").contains("The cordon stays"));
+    std::fs::remove_file(host.dir().join("refuse")).unwrap();
+    file_has(&host, "lb1", "h3\n").await;
+}
+
+#[tokio::test]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_pool_with_recorded_keys_shrinks_on_measurements_and_an_old_export_brings_no_host_back() {
     let (plane, host) = start(1).await;
     let login = format!("port: {}\nkey: {{secret: key}}\nhost_key: strict", host.port());
@@ -104,7 +139,9 @@ async fn a_pool_with_recorded_keys_shrinks_on_measurements_and_an_old_export_bri
             {"kind": "action", "name": "drop", "type": "remove-node", "steps": [{"action": "stop"}]},
         ]),
     );
-    plane.cli_ok(&["machines", "check", "spare", "--cluster", "web", "--ssh-profile", "strict"]);
+    let checked = plane.cli(&["machines", "check", "spare", "--cluster", "web", "--ssh-profile", "strict"]);
+    let said = String::from_utf8_lossy(&[&checked.stdout[..], &checked.stderr].concat()).into_owned();
+    assert!(checked.status.success() && said.contains("127.0.9.1") && said.contains("127.0.9.2"), "{said}");
     apply(
         &plane,
         json!([{"kind": "scaling-policy", "name": "web", "cluster": "web", "min": 0, "max": 2, "deploy": "add", "remove": "drop",

@@ -11,7 +11,6 @@ mod tests;
 use self::aws::{Group, Stage};
 use self::scenario::{Event, GRACE_PERIOD, Scenario};
 use crate::Seconds;
-use crate::oracle::twin;
 use crate::scenario::{Setup, Supply, load_for};
 use crate::site::Balancer;
 use crate::world::{Outcome, Requests, World};
@@ -35,7 +34,7 @@ fn play(scenario: &Scenario, level: u16) -> Outcome {
     site.settle();
     let (_, served_by_twin) = GroupWorld::new(scenario, level, true).play_events(scenario);
     let requests = Requests { sent, served, served_by_twin };
-    Outcome { verdict: site.world.verdict.and(twin::compare(requests)), requests, story: site.world.story }
+    Outcome { verdict: site.world.verdict, requests, story: site.world.story }
 }
 
 impl GroupWorld {

@@ -7,7 +7,7 @@ use super::{GroupWorld, play};
 use crate::Seconds;
 use crate::site::Condition;
 use crate::story::is_verbose;
-use crate::tests::chosen_seeds;
+use crate::tests::{assert_usual_seeds_match_twin, chosen_seeds};
 use crate::world::{Outcome, Requests};
 
 #[test]
@@ -15,11 +15,11 @@ use crate::world::{Outcome, Requests};
 fn an_auto_scaling_group_stays_its_owners() {
     let mut total = Requests::default();
     let mut failures = Vec::new();
+    let mut are_lost = Vec::new();
     for seed in chosen_seeds().unwrap_or(0..6) {
         let Outcome { verdict, requests, story } = play(&Scenario::random(seed), FEATURE_LEVEL);
-        total.sent += requests.sent;
-        total.served += requests.served;
-        total.served_by_twin += requests.served_by_twin;
+        total.add(requests);
+        are_lost.push(requests.are_below_twin());
         if is_verbose() {
             print!("{}", story.text());
         }
@@ -28,12 +28,8 @@ fn an_auto_scaling_group_stays_its_owners() {
             failures.push(seed);
         }
     }
-    let Requests { sent, served, served_by_twin } = total;
-    println!(
-        "Of {sent:.0} requests, {:.0} fail, and {:.0} in the twin.",
-        sent - served,
-        sent - served_by_twin
-    );
+    println!("{total}");
+    assert_usual_seeds_match_twin(&are_lost);
     assert!(failures.is_empty(), "these seeds fail: {failures:?}");
 }
 
@@ -41,6 +37,7 @@ fn assert_passes(settings: Settings, events: &[(Seconds, Event)], calm_at: Secon
     let Outcome { verdict, requests, story } =
         play(&Scenario { seed: 0, settings, events: events.to_vec(), calm_at }, FEATURE_LEVEL);
     assert_eq!(verdict, Ok(()), "{}", story.text());
+    assert!(!requests.are_below_twin(), "{requests}");
     requests
 }
 

@@ -117,7 +117,14 @@ impl Shift {
             duration_ms: 1,
         });
         let failure = kind.map(|kind| (kind, format!("{kind:?}")));
-        Some(CheckReport { counter, at, failure, failures: reached.is_none().into(), output })
+        Some(CheckReport {
+            counter,
+            at,
+            failure,
+            failures: reached.is_none().into(),
+            output,
+            facts: Default::default(),
+        })
     }
 
     /// Series that the reading lacks get a stale marker.

@@ -83,8 +83,8 @@ impl Oracle {
         if served >= possible || !self.is_available(site, dropped) {
             return Ok(());
         }
-        if list.iter().all(|other| self.is_evidently_broken(site, other)) && !self.is_only_host(site, dropped)
-        {
+        let may_be_drained = self.is_only_host(site, dropped) || self.is_failing_in_batch(site, dropped);
+        if list.iter().all(|other| self.is_evidently_broken(site, other)) && !may_be_drained {
             let detail = format!("{address} works, and leaves only {list:?}");
             return Err(Violation::new(Rule::KeepsAWorkingHostListed, detail));
         }
@@ -98,6 +98,12 @@ impl Oracle {
     /// Whether a job has drained a machine while the cluster had no other, apart from cordoned ones.
     fn is_only_host(&self, site: &Site, machine: &Machine) -> bool {
         self.alone_at.get(&machine.instance).is_some_and(|at| site.now < at + REACTION)
+    }
+
+    /// Whether a job has drained a machine that has just failed the health check. Such a drain never waits, because the job may be the fix.
+    fn is_failing_in_batch(&self, site: &Site, machine: &Machine) -> bool {
+        let failed_at = self.history_of(&machine.address).failed_at;
+        self.was_in_batch(site, machine) && failed_at.is_some_and(|at| site.now < at + REACTION)
     }
 
     fn judge_back_off(&self, site: &Site) -> Verdict {

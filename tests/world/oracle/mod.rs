@@ -6,7 +6,6 @@
 mod lists;
 mod removals;
 pub(crate) mod settling;
-pub(crate) mod twin;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
@@ -14,7 +13,7 @@ use std::fmt;
 use crate::Seconds;
 use crate::people::Orders;
 use crate::plane::INTERVAL;
-use crate::scenario::Setup;
+use crate::scenario::{APP_OR_READING_IS_DOWN, Setup};
 use crate::site::{Address, CAPACITY_MIN, Machine, Reading, Site};
 
 /// The time that rscaler gets to react: `unhealthy_for`, a few late plans, and two slow runs of a balancer.
@@ -42,7 +41,6 @@ pub(crate) enum Act {
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) enum Rule {
-    ServesAsMuchAsTwin,
     KeepsAWorkingHostListed,
     ListsNoBrokenHost,
     ListsNoCordonedHost,
@@ -74,6 +72,8 @@ struct ReadingHistory {
     was_ever_good: bool,
     /// The last readings that have succeeded, and have shown errors while the host got no requests.
     idle_errors_in_row: u32,
+    /// When the health check last returned the host.
+    failed_at: Option<Seconds>,
 }
 
 pub(crate) struct Oracle {
@@ -198,9 +198,13 @@ impl Oracle {
             *history = ReadingHistory {
                 good_in_row: history.good_in_row + 1,
                 was_ever_good: true,
+                failed_at: history.failed_at,
                 ..ReadingHistory::default()
             };
         } else {
+            if reading == Reading::Unhealthy || self.setup.health_check == Some(APP_OR_READING_IS_DOWN) {
+                history.failed_at = Some(site.now);
+            }
             history.good_in_row = 0;
             history.bad_in_row += 1;
             history.idle_errors_in_row = if has_idle_errors { history.idle_errors_in_row + 1 } else { 0 };

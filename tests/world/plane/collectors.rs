@@ -134,8 +134,14 @@ impl World {
             _ => None,
         };
         let failures = u32::from(failure.is_some());
-        let report =
-            CheckReport { counter: name("app"), at: wall(self.site.now), failure, failures, output: None };
+        let report = CheckReport {
+            counter: name("app"),
+            at: wall(self.site.now),
+            failure,
+            failures,
+            output: None,
+            facts: Default::default(),
+        };
         Some(CheckBatch { node: host.clone(), epoch, reports: vec![report] })
     }
 

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use rscaler_command::{Change, Command};
 use rscaler_model::*;
-use rscaler_state::testing::{cluster, command, counter, delete, job, name, node, profile, put, secs, step};
+use rscaler_state::testing::{cluster, command, counter, delete, name, node, profile, put, secs, step};
+use rscaler_types::{Document, Fields};
+use serde_json::json;
 
 use super::{INTERVAL, verified_jobs, web};
 use crate::releases::VersionSource;
@@ -23,13 +25,14 @@ impl World {
                 .push(Balancer { address: format!("lb{position}.invalid"), ..Balancer::default() });
         }
         self.put_balancers();
+        let release = release_job(&setup, self.plane.is_at_todays_level());
         self.put(vec![
             put("balance", action(|_| ())),
             put("install", action(|action| action.parameters = version_parameter())),
             put("web", web_cluster(&setup)),
             put("app", application_counter()),
             put("load", counter(INTERVAL.into())),
-            put("release", release_job(&setup)),
+            put("release", release.clone()),
         ]);
         if let Some(job) = setup.verified_job {
             self.put(vec![put("switch-back", action(|_| ()))]);
@@ -40,7 +43,7 @@ impl World {
                 let file = Spec::File(rscaler_model::File { content: "0".as_bytes().into() });
                 self.put(vec![put("app", file), put("install", action(|install| install.kind = from_file))]);
             }
-            self.put(verified_jobs::documents(&release_job(&setup), job));
+            self.put(verified_jobs::documents(&release, job));
         }
         let source = match setup.supply {
             Supply::Cloud => {
@@ -159,19 +162,24 @@ fn application_counter() -> Spec {
     }))
 }
 
-fn release_job(setup: &Setup) -> Spec {
-    job(|job| {
-        job.is_release = true;
-        job.parameters = version_parameter();
-        job.steps = vec![step("install", Target::Cluster, |_| ())];
-        job.pace = setup.drains_releases.then_some(Pace {
-            batch: Some(HostCount::Hosts(1)),
-            canary: 0,
-            max_failures: HostCount::Hosts(0),
-            drains: true,
-            stops_on_alert: false,
-        });
-    })
+/// The shortest document of a release, with its defaults. Earlier feature levels get the nearest job that they know.
+fn release_job(setup: &Setup, is_at_todays_level: bool) -> Spec {
+    let mut document = json!({
+        "release": true,
+        "cluster": "web",
+        "parameters": [{"name": "version"}],
+        "steps": [{"action": "install", "target": "cluster"}],
+    });
+    if !setup.drains_releases {
+        document["batch"] = json!("none");
+    }
+    let document: rscaler_types::Job = serde_json::from_value(document).unwrap();
+    let Ok(Fields::Ready(Spec::Job(mut job))) = document.convert() else { panic!("the job is refused") };
+    if !is_at_todays_level {
+        job.pace = job.pace.map(|pace| Pace { batch: Some(HostCount::Hosts(1)), canary: 0, ..pace });
+        (job.checks, job.rolls_back, job.queues_by_cluster) = (JobChecks::Unstated, false, false);
+    }
+    Spec::Job(job)
 }
 
 fn pool(hosts: Vec<String>) -> Spec {
@@ -190,6 +198,7 @@ fn deploy_action(source: MachineSource) -> Spec {
             labels: BTreeMap::new(),
             steps: Vec::new(),
             part: DeployPart::Launch,
+            pool_host: None,
         });
     })
 }

@@ -7,7 +7,7 @@ use rand::Rng;
 use rscaler_command::{Command, EndingResult, Progress, Reply, TaskReport};
 use rscaler_model::{
     ActionKind, Argument, DeployPart, MachineReport, MachineStage, OrderMiss, OutputChunk, RemovePart, RunId,
-    RunState, Stream, Task, TaskId, TaskState, Value, When,
+    RunState, Stream, Task, TaskId, TaskState, Timestamp, Value, When,
 };
 use rscaler_querier::verification::Verification;
 use rscaler_state::testing::{finished, name};
@@ -43,6 +43,7 @@ enum Work {
     LookUp,
     SwitchBack { address: Address, is_urgent: bool },
     Verify(Box<Verification>),
+    Check { since: Timestamp },
 }
 
 impl World {
@@ -106,7 +107,8 @@ impl World {
             | Work::Terminate
             | Work::LookUp
             | Work::SwitchBack { .. }
-            | Work::Verify(_) => 1,
+            | Work::Verify(_)
+            | Work::Check { .. } => 1,
         };
         // A refusal comes at once, so that the retries of a world and its twin do not drift apart by chance.
         if let Work::Balance { balancer, .. } = &work
@@ -194,6 +196,13 @@ impl World {
                 }
                 return result;
             }
+            (Work::Check { since }, _) => {
+                let result = self.check_changed_host(task, since);
+                if result.is_none() {
+                    self.schedule(task, Work::Check { since });
+                }
+                return result;
+            }
             (Work::Boot | Work::EnterService | Work::Install { .. } | Work::SwitchBack { .. }, _) => {
                 return Some(EndingResult::Failed);
             }
@@ -260,6 +269,7 @@ fn work_of(state: &State, task: &Task) -> Work {
         ActionKind::DeployNode(_) => return Work::EnterService,
         ActionKind::RemoveNode(remove) if remove.part == RemovePart::Terminate => return Work::Terminate,
         ActionKind::RemoveNode(_) => return Work::LeaveService,
+        ActionKind::Check(_) => return Work::Check { since: state.clock().wall },
         ActionKind::Verify(verify) => {
             let verification =
                 Verification::new(verify.clone(), task.node.clone().unwrap(), state.clock().wall);

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use rscaler_command::{Change, EndingResult};
-use rscaler_model::{Action, ActionKind, Job, Overlap, Spec, Step, Target, Task, VerifyAction, When};
+use rscaler_model::{Action, ActionKind, Job, Spec, Step, Target, Task, Timestamp, VerifyAction, When};
+use rscaler_querier::host_checks;
 use rscaler_querier::verification::{Status, Verification};
 use rscaler_state::testing::{job, put, secs, step};
 
@@ -16,8 +17,7 @@ const TIMEOUT: Seconds = 90;
 
 /// Makes the jobs `release` and `hotfix` from a plain release job.
 pub(super) fn documents(plain: &Spec, VerifiedJob { undo, source, .. }: VerifiedJob) -> Vec<Change> {
-    let hotfix =
-        Job { overlap: Overlap::Queue, queues_by_cluster: true, ..plain.get::<Job>().unwrap().clone() };
+    let hotfix = plain.get::<Job>().unwrap().clone();
     let mut release = Job { rolls_back: undo == Undo::Previous, ..hotfix.clone() };
     let verify = Action::of(ActionKind::Verify(VerifyAction {
         expression: "rate(errors_total[1m]) < 0.1".to_string(),
@@ -45,6 +45,27 @@ pub(super) fn documents(plain: &Spec, VerifiedJob { undo, source, .. }: Verified
 }
 
 impl World {
+    /// Waits for the health check of a changed host, as the real executor does. `None` while the task goes on.
+    pub(super) fn check_changed_host(&mut self, task: &Task, since: Timestamp) -> Option<EndingResult> {
+        let host = task.node.as_ref().unwrap();
+        let now = wall(self.site.now);
+        let (is_excused, timeout) = self.plane.read(|state| {
+            (
+                host_checks::health::is_excused(state, task.run, host),
+                state.action_of(task.id).unwrap().timeout,
+            )
+        });
+        let reading = host_checks::health::evaluate(&self.plane.handle, host, since, now);
+        let Some(error) = reading.and_then(|reading| reading.error).filter(|_| !is_excused) else {
+            return Some(EndingResult::Succeeded);
+        };
+        if now.since(since) < timeout {
+            return None;
+        }
+        self.add_to_story(format!("the check fails on {host}: {error}"));
+        Some(EndingResult::Failed)
+    }
+
     /// `None` while the task goes on.
     pub(super) fn verify(&mut self, task: &Task, verification: &mut Verification) -> Option<EndingResult> {
         let now = wall(self.site.now);

@@ -4,6 +4,8 @@ use rscaler_model::{Cluster, Kind, Name, NamedServer};
 use rscaler_planners::issues::finders::objects::{Unfollowed, UnfollowedServer};
 use rscaler_state::{State, servers};
 
+use crate::servers::follows_names;
+
 pub(super) fn unfollowed(state: &State) -> Vec<UnfollowedServer> {
     let mut found = Vec::new();
     for (cluster, object) in state.objects_of(Kind::Cluster) {
@@ -23,7 +25,7 @@ fn why_unfollowed(state: &State, cluster: &Name, entry: &NamedServer) -> Option<
         counters.filter(|counter| servers::pack_of(state, counter) == Some(entry.pack.as_str())),
     );
     if let Some(old) =
-        counters.iter().find(|counter| entry.server.is_some() && !servers::follows_names(state, counter))
+        counters.iter().find(|counter| entry.server.is_some() && !follows_names(state, counter))
     {
         return Some(Unfollowed::Script((*old).clone()));
     }

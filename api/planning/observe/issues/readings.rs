@@ -10,9 +10,9 @@ use rscaler_planners::issues::finders::readings::{
     Certificate, ClusterReading, DAYS_LEFT, FailingServer, HostReading, Readings, Reported, Source, is_probe,
 };
 use rscaler_planners::issues::finders::stored_triggers::StoredTrigger;
-use rscaler_planners::opinions::{is_missed, is_of_login};
+use rscaler_planners::opinions::is_missed;
 use rscaler_state::causes::{self, CheckCauses};
-use rscaler_state::{State, servers};
+use rscaler_state::{Login, State, servers};
 
 /// At most this many failing readings of hosts are copied into the planner's input.
 const FAILING_MAX: usize = 5000;
@@ -126,15 +126,18 @@ fn failing_on_hosts(state: &State) -> Vec<HostReading> {
     found
 }
 
-/// Whether the last reading of any counter has got an answer from a host. Without SSH, only its other checks can tell.
+/// Whether a host accepts logins, or its application answers, even with an error.
 fn answers(state: &State, host: &Name) -> bool {
-    state.checks_of(host).any(|(name, status)| {
-        let Some(((kind, _), counter)) = status.failure.as_ref().zip(state.counter(name)) else {
-            return true;
-        };
-        let is_missed = is_of_login(*kind) || counter.needs_only_hostname() && is_missed(counter, *kind);
-        !is_missed || has_http_status(state, host, name)
-    })
+    let reachability = state.reachability(host);
+    let mut failures = state
+        .checks_of(host)
+        .filter_map(|(name, status)| Some((name, state.counter(name)?, status.failure_kind())));
+    reachability.login == Login::Succeeded
+        || reachability.application_answers
+        || failures.any(|(name, counter, kind)| {
+            counter.needs_only_hostname()
+                && kind.is_some_and(|kind| !is_missed(counter, kind) || has_http_status(state, host, name))
+        })
 }
 
 /// Whether the last reading of a probe has got an answer, even a wrong one.
@@ -180,7 +183,7 @@ fn certificate(state: &State, counter: &Name, id: SeriesId) -> Option<Certificat
     let store = state.series();
     let key = store.key(id)?.parts();
     let metric = key.labels().find(|(label, _)| *label == NAME).map_or("", |(_, value)| value);
-    if metric != DAYS_LEFT || !state.is_unmeasured(id) {
+    if metric != DAYS_LEFT || rscaler_state::why_missing(state, id) != rscaler_state::Missing::NoReading {
         return None;
     }
     let (_, mut days_left) = store.latest(id)?;

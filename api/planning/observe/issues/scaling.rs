@@ -99,9 +99,10 @@ fn machines(state: &State, cluster: &Name) -> Vec<Machine> {
             age: now.since(machine.since),
             has_instance: machine.instance.is_some(),
             failures: machine.failures,
+            is_kept: machine.is_kept(),
             is_failing: machine.is_failing(),
             // The cheap index lookup comes first, because the second call reads all checks of the host.
-            is_unreachable: has_failing_reading(state, node) && state.has_unreachable_check(node),
+            is_unreachable: has_failing_reading(state, node) && state.reachability(node).ssh_fault.is_some(),
             is_set_up: state.is_set_up(node),
             should_serve: should_serve(state, node),
             is_cordoned: state.cordon(node).is_some(),

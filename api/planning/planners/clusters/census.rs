@@ -2,7 +2,7 @@
 
 use rscaler_decide::observed::{Cluster, Host, Policy};
 use rscaler_model::health::{HealthGate, Verdict};
-use rscaler_model::{ReplaceReason, RunId};
+use rscaler_model::{Machine, ReplaceReason, RunId};
 
 use super::health::has_never_passed;
 use super::memory::Memory;
@@ -16,26 +16,32 @@ pub(super) struct Census<'a> {
     pub(super) capacity: usize,
     /// How many machines are being set up, and have no mark.
     pub(super) launching: usize,
+    /// The machines that stay because a step of their removal has failed. They count only towards the limit of machines.
+    pub(super) kept: Vec<&'a Host>,
+    hosts: Vec<&'a Host>,
 }
 
 impl<'a> Census<'a> {
     pub(super) fn new(cluster: &'a Cluster, policy: &'a Policy) -> Self {
-        let hosts = &cluster.hosts;
+        let (kept, hosts): (Vec<_>, Vec<_>) =
+            cluster.hosts.iter().partition(|host| host.machine.as_deref().is_some_and(Machine::is_kept));
         Census {
             cluster,
             policy,
             desired: policy.scaling.desired as usize,
             capacity: hosts.iter().filter(|host| host.is_capacity).count(),
             launching: hosts.iter().filter(|host| host.is_coming() && host.mark().is_none()).count(),
+            kept,
+            hosts,
         }
     }
 
     pub(super) fn select(&self, matches: impl Fn(&Host) -> bool) -> Vec<&'a Host> {
-        self.cluster.hosts.iter().filter(|host| matches(host)).collect()
+        self.hosts.iter().copied().filter(|host| matches(host)).collect()
     }
 
     pub(super) fn count(&self, matches: impl Fn(&Host) -> bool) -> usize {
-        self.cluster.hosts.iter().filter(|host| matches(host)).count()
+        self.hosts.iter().filter(|host| matches(host)).count()
     }
 
     /// The size that the cluster will have once its launches and removals have ended.
@@ -89,7 +95,7 @@ impl<'a> Census<'a> {
             let is_draining = host.is_leaving() && host.health.is_unhealthy && has_fault_mark(host);
             is_failed && is_replaceable(host) || is_draining
         });
-        (max + (max / 2).max(1)).saturating_sub(self.staying() + failed)
+        (max + (max / 2).max(1)).saturating_sub(self.staying() + failed + self.kept.len())
     }
 
     /// How many more unhealthy machines may be deleted now: a quarter of the cluster at a time.

@@ -13,7 +13,9 @@
 //!   known to be broken.
 //! - The cause may also be that most hosts are broken. To find out, one failing host leaves *on trial*. An overloaded host recovers
 //!   once it gets no requests. If this one does not, the hosts that were failing with it leave, too.
-//! - The list always has a host of the best [`Tier`] that the cluster has. A job can't drain the last of them.
+//! - A host that has failed without requests is *broken*. It is listed only if the cluster has no better one.
+//! - The list always has a host of the best [`Tier`] that the cluster has.
+//! - A job can't drain a host that may be working, until another host serves.
 
 use std::time::Duration;
 
@@ -37,8 +39,10 @@ const RECOVERY_TIME_MIN: Duration = Duration::from_secs(20);
 /// How likely a host is to serve requests, from the worst to the best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Tier {
-    /// The host is new, and fails the health check.
+    /// The host is new, and has failed the health check without requests.
     NeverHealthy,
+    /// The host has served, and has failed the health check without requests.
+    Broken,
     /// The host is new, and not in service yet.
     Untried,
     /// The host has no current reading, a job has left it broken, or its SSH key has not identified it yet.
@@ -67,12 +71,14 @@ struct HostCounts {
 pub(super) fn decide(cluster: &Cluster, judgements: &mut [Judgement<'_>]) {
     for judgement in &mut *judgements {
         judgement.rule = unguarded_rule(cluster, judgement);
+        judgement.memory.is_broken = is_broken(cluster, judgement);
     }
     let count = count_hosts(cluster, judgements);
+    let mut may_work = Vec::from_iter(judgements.iter_mut().filter(|judgement| !judgement.memory.is_broken));
     if count.serving * 2 < count.hosts {
-        keep_failing_hosts(cluster, judgements, &count);
+        keep_failing_hosts(cluster, &mut may_work, &count);
     } else {
-        judgements.iter_mut().for_each(|judgement| allow_leaving(cluster, judgement));
+        may_work.into_iter().for_each(|judgement| allow_leaving(cluster, judgement));
     }
     fall_back(cluster, judgements);
     for judgement in judgements {
@@ -111,6 +117,21 @@ fn unguarded_rule(cluster: &Cluster, judgement: &Judgement<'_>) -> Rule {
     }
 }
 
+/// Whether a host has failed without requests. That holds until it passes the health check, even if it gets requests again.
+fn is_broken(cluster: &Cluster, judgement: &Judgement<'_>) -> bool {
+    let has_had_no_requests = if is_new(cluster, judgement) {
+        !was_listed(judgement)
+    } else {
+        // Without a reading, `unhealthy` may match only that failure, while the application works.
+        is_read(judgement.host) && has_had_recovery_time(cluster, judgement.memory)
+    };
+    judgement.condition() == Condition::Failing && (judgement.memory.is_broken || has_had_no_requests)
+}
+
+fn is_new(cluster: &Cluster, judgement: &Judgement<'_>) -> bool {
+    judgement.host.verdict == Verdict::Untried || has_never_passed(cluster, judgement.host, judgement.memory)
+}
+
 /// Whether the host was in the list before this round. `is_member` is not enough, because a drain or a report of the provider clears it
 /// before the guard has seen the change.
 fn was_listed(judgement: &Judgement<'_>) -> bool {
@@ -129,13 +150,18 @@ fn count_hosts(cluster: &Cluster, judgements: &[Judgement<'_>]) -> HostCounts {
         } else if !has_had_recovery_time(cluster, judgement.memory) {
             count.hosts += 1;
             count.has_open_trial = true;
-        } else if judgement.rule == Rule::Failing {
+        } else if shows_failure(judgement) {
             count.last_broken = count.last_broken.max(judgement.memory.out_since);
         } else {
             count.hosts += 1;
         }
     }
     count
+}
+
+/// Whether a host fails, and a trial can show why. One that does not answer fails with and without requests, although it may be working.
+fn shows_failure(judgement: &Judgement<'_>) -> bool {
+    judgement.condition() == Condition::Failing && !judgement.host.readings.is_gone
 }
 
 /// Whether the guard counts this host. A host that a job waits to drain is counted, because it still takes its share of the requests.
@@ -160,21 +186,21 @@ fn allow_leaving(cluster: &Cluster, judgement: &mut Judgement<'_>) {
 
 /// Handles the case that fewer than half of the hosts serve: failing hosts stay in the list or return to it, unless they are known to be
 /// broken or leave on trial.
-fn keep_failing_hosts(cluster: &Cluster, judgements: &mut [Judgement<'_>], count: &HostCounts) {
-    let has_recall = judgements.iter().any(|judgement| is_recalled(cluster, judgement, count));
+fn keep_failing_hosts(cluster: &Cluster, judgements: &mut [&mut Judgement<'_>], count: &HostCounts) {
+    let has_recall = judgements.iter().any(|judgement| is_recalled(judgement, count));
     // A restored cluster sends no list yet, so a trial would show nothing.
     let mut may_start_trial = !count.has_open_trial && !cluster.awaits_provider;
     let has_successor =
         cluster.policy.as_ref().is_some_and(|policy| count.listed > policy.scaling.desired as usize);
     for judgement in judgements {
         let is_failing = judgement.condition() == Condition::Failing;
-        if is_recalled(cluster, judgement, count) || has_recall && was_listed(judgement) && is_failing {
+        if is_recalled(judgement, count) || has_recall && was_listed(judgement) && is_failing {
             judgement.memory.recalls = judgement.memory.recalls.saturating_add(1);
             judgement.memory.spare_since = None;
         } else if was_listed(judgement) {
             judgement.memory.is_held = true;
             let is_replaced = has_successor && judgement.host.mark().is_some();
-            if count.serving == 0 || !(is_failing || is_replaced) {
+            if count.serving == 0 || !(shows_failure(judgement) || is_replaced) {
                 judgement.memory.spare_since = None;
             } else if !is_in_grace_period(cluster, judgement) && judgement.rule.is_out_for_health() {
                 let is_broken =
@@ -197,7 +223,7 @@ fn keep_failing_hosts(cluster: &Cluster, judgements: &mut [Judgement<'_>], count
 }
 
 /// Returns whether a host that left the list because it was unhealthy must be listed again, while too few hosts serve.
-fn is_recalled(cluster: &Cluster, judgement: &Judgement<'_>, count: &HostCounts) -> bool {
+fn is_recalled(judgement: &Judgement<'_>, count: &HostCounts) -> bool {
     let host = judgement.host;
     let Memory { out_since, failures, .. } = judgement.memory;
     if was_listed(judgement) {
@@ -208,8 +234,7 @@ fn is_recalled(cluster: &Cluster, judgement: &Judgement<'_>, count: &HostCounts)
         Rule::Silent => true,
         // The host had already left when its failure began, so requests are not the cause.
         Rule::Failing if out_since < judgement.health.failing_since => false,
-        Rule::Failing if is_read(host) => !has_had_recovery_time(cluster, judgement.memory),
-        // The host has no reading. `unhealthy` may match only that failed reading, while the application works.
+        // Without a reading, `unhealthy` may match only that failure, while the application works.
         Rule::Failing => host.readings.is_named,
         _ => false,
     };
@@ -237,14 +262,14 @@ fn has_had_recovery_time(cluster: &Cluster, memory: Memory) -> bool {
 
 /// Whether a host is still out for a fault, although it has had the time to recover without requests.
 pub(super) fn is_down(cluster: &Cluster, host: &Host) -> bool {
-    host.verdict.is_broken() && has_had_recovery_time(cluster, Memory::of(host))
+    host.verdict.is_broken() && !host.is_member && has_had_recovery_time(cluster, Memory::of(host))
 }
 
 fn tier(cluster: &Cluster, judgement: &Judgement<'_>) -> Tier {
     let host = judgement.host;
-    let is_new = host.verdict == Verdict::Untried || has_never_passed(cluster, host, judgement.memory);
-    if is_new && judgement.condition() == Condition::Failing {
-        Tier::NeverHealthy
+    let is_new = is_new(cluster, judgement);
+    if judgement.memory.is_broken {
+        if is_new { Tier::NeverHealthy } else { Tier::Broken }
     } else if is_new && judgement.rule != Rule::InService {
         Tier::Untried
     } else if !is_read(host) || host.orders.is_stranded || host.orders.awaits_key {
@@ -256,59 +281,45 @@ fn tier(cluster: &Cluster, judgement: &Judgement<'_>) -> Tier {
     }
 }
 
-/// The facts about a cluster that decide which hosts may be listed as a last resort.
-struct Fallback<'a> {
-    cluster: &'a Cluster,
-    /// Whether a job drains some host.
-    has_batch: bool,
-    /// Whether the cluster has only one host that could take requests; see [`has_one_host`].
-    is_alone: bool,
-    /// Whether a host in service does not answer logins.
-    may_be_cut_off: bool,
-}
-
-impl Fallback<'_> {
-    /// The tier of a host, or `None` if the host must not be listed even as a last resort.
-    fn tier_of(&self, judgement: &Judgement<'_>) -> Option<Tier> {
-        match judgement.rule {
-            Rule::Cordoned | Rule::Stopped | Rule::Outdated => None,
-            // Don't fall back to a failing host while a host in service has only lost SSH, because that host's application may
-            // still work.
-            Rule::Failing | Rule::OnTrial if self.may_be_cut_off => None,
-            Rule::Drained if self.is_alone || !was_listed(judgement) => None,
-            // A job that repairs stranded hosts must not send requests to those that it has not reached.
-            Rule::Stranded if self.has_batch && !was_listed(judgement) => None,
-            _ => Some(tier(self.cluster, judgement)),
-        }
+/// The tier of a host, or `None` if the host must not be listed even as a last resort.
+fn tier_as_last_resort(cluster: &Cluster, judgement: &Judgement<'_>, has_batch: bool) -> Option<Tier> {
+    match judgement.rule {
+        Rule::Cordoned | Rule::Stopped | Rule::Outdated | Rule::Drained => None,
+        // A job that repairs stranded hosts must not send requests to those that it has not reached.
+        Rule::Stranded if has_batch && !was_listed(judgement) => None,
+        _ => Some(tier(cluster, judgement)),
     }
 }
 
-/// If the list has no host of the best available tier, adds the hosts of that tier.
+/// Keeps drained hosts that may be working, unless another host serves. Then adds the hosts of the best available tier, if the list has
+/// none of them.
 fn fall_back(cluster: &Cluster, judgements: &mut [Judgement<'_>]) {
     let has_batch = judgements.iter().any(|judgement| judgement.rule == Rule::Drained);
-    let is_alone = has_one_host(cluster, judgements);
-    let may_be_cut_off = judgements
-        .iter()
-        .any(|judgement| judgement.rule == Rule::InService && judgement.host.readings.is_silent);
-    let fallback = Fallback { cluster, has_batch, is_alone, may_be_cut_off };
+    let tier_of = |judgement: &Judgement<'_>| tier_as_last_resort(cluster, judgement, has_batch);
+    let best = judgements.iter().filter_map(tier_of).max();
+    if best < Some(Tier::Serving) && !has_one_host(cluster, judgements) {
+        for judgement in &mut *judgements {
+            if judgement.rule == Rule::Drained
+                && was_listed(judgement)
+                && judgement.condition() != Condition::Failing
+            {
+                judgement.rule = Rule::LastServing;
+            }
+        }
+    }
     let listed = judgements
         .iter()
         .filter(|judgement| judgement.rule.is_listed())
         .map(|judgement| tier(cluster, judgement))
         .max();
-    let best = judgements.iter().filter_map(|judgement| fallback.tier_of(judgement)).max();
-    if best <= listed {
-        return;
-    }
-    // The hosts that a job wants to drain stay listed only if all other hosts are worse.
-    let keeps_batch = judgements
-        .iter()
-        .all(|judgement| judgement.rule == Rule::Drained || fallback.tier_of(judgement) < best);
-    for judgement in judgements.iter_mut().filter(|judgement| fallback.tier_of(judgement) == best) {
-        if judgement.rule != Rule::Drained {
+    if best > listed {
+        let mut hosts = Vec::from_iter(judgements.iter_mut().filter(|judgement| tier_of(judgement) == best));
+        // Further untried hosts wait for a good reading, because they could only take requests from one that may work.
+        if best == Some(Tier::Untried) && hosts.iter().any(|judgement| was_listed(judgement)) {
+            hosts.retain(|judgement| was_listed(judgement));
+        }
+        for judgement in hosts {
             judgement.rule = Rule::LastResort;
-        } else if keeps_batch {
-            judgement.rule = Rule::LastServing;
         }
     }
 }
@@ -316,7 +327,8 @@ fn fall_back(cluster: &Cluster, judgements: &mut [Judgement<'_>]) {
 /// Whether the cluster has no second host that could ever take the requests.
 fn has_one_host(cluster: &Cluster, judgements: &[Judgement<'_>]) -> bool {
     let mut hosts = judgements.iter().filter(|judgement| {
-        !matches!(judgement.rule, Rule::Cordoned | Rule::Stopped) && tier(cluster, judgement) > Tier::Untried
+        !matches!(judgement.rule, Rule::Cordoned | Rule::Stopped)
+            && !matches!(tier(cluster, judgement), Tier::NeverHealthy | Tier::Untried)
     });
     hosts.nth(1).is_none()
 }
@@ -333,7 +345,12 @@ fn record_decision(cluster: &Cluster, judgement: &mut Judgement<'_>) {
     }
     if is_listed {
         memory.out_since = None;
-        memory.idle_since = None;
+        // The host stays without requests while all balancers refuse the list that has it.
+        let records = &cluster.balancers.records;
+        let is_refused = records.iter().all(|record| {
+            record.confirmed.as_ref().is_some_and(|confirmed| !confirmed.contains(&judgement.host.name))
+        });
+        memory.idle_since = memory.idle_since.filter(|_| is_refused && !records.is_empty());
     } else {
         memory.out_since.get_or_insert(cluster.now);
         if !judgement.host.is_member && !judgement.host.is_still_listed {

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use rscaler_command::cluster_changes::ClusterChange;
 use rscaler_decide::observed::{Cluster, HealthCheck, Host};
+use rscaler_decide::observed_balancers::Balancers;
 use rscaler_model::health::{CheckResult, Health, HealthGate, Verdict};
 use rscaler_model::{DataStatus, FactCause, FactType, ScalingFailure, Timestamp};
 use rscaler_util::backoff;
@@ -155,7 +156,7 @@ pub(super) fn is_read(host: &Host) -> bool {
 
 /// Whether a host answers neither logins, nor the health check, nor other readings of its application.
 fn is_silent(host: &Host) -> bool {
-    host.readings.is_silent && !host.readings.application_answers && !is_read(host)
+    host.readings.is_gone && !is_read(host)
 }
 
 /// Whether a host's silence can be blamed on that host: some host answers, or there is only one. If none of several hosts answers, it is
@@ -261,18 +262,29 @@ fn check_result(
     }
     host.readings.data_status?;
     if is_read(host) {
-        return Some(CheckResult::Passed);
+        return Some(if is_proof_missing(cluster, host) {
+            CheckResult::Unreadable
+        } else {
+            CheckResult::Passed
+        });
     }
     // A missing reading counts as a failure once it is due, so that scaling replaces a machine whose application does not start.
     let is_due = match host.health.health_gate {
         Some((HealthGate::New, _)) => !refuses_login_after_restore(host),
-        Some((HealthGate::Returning, since)) => {
+        Some((HealthGate::Returning | HealthGate::Silent, since)) => {
             !host.orders.awaits_job() && at.since(since) >= START_TIMEOUT.max(check.warm_up)
         }
         _ => is_unproven(cluster, host),
     };
     let must_pass = is_due && host.machine.is_some() && !host.readings.is_silent;
     Some(if must_pass { CheckResult::Failed } else { CheckResult::Unreadable })
+}
+
+/// Whether a new host only seems to pass, because it lacks the series that the check reads. Its application may not be installed yet. So
+/// it joins late, and does not count as serving while that would take the place of all other hosts.
+fn is_proof_missing(cluster: &Cluster, host: &Host) -> bool {
+    let is_new = matches!(host.health.health_gate, Some((HealthGate::New, _)));
+    host.readings.lacks_series && host.health.failing_since.is_none() && (is_new || are_all_failing(cluster))
 }
 
 /// Takes a host out of service, or brings it back.
@@ -298,6 +310,12 @@ fn update_service(
         (Some((HealthGate::New, _)), Some(CheckResult::Unreadable)) if refuses_login_after_restore(host) => {
             judgement.admit(now)
         }
+        // The backup is older than the first list, so the restore has put its machines into service without a reading.
+        (None, Some(CheckResult::Unreadable))
+            if lacks_first_list_after_restore(cluster) && !host.readings.refuses_login =>
+        {
+            judgement.health.health_gate = Some((HealthGate::New, now));
+        }
         (None, _) if is_silent(host) && judgement.memory.out_since.is_some() => {
             judgement.health.health_gate = Some((HealthGate::Returning, now));
         }
@@ -306,10 +324,11 @@ fn update_service(
         {
             judgement.health.health_gate = Some((HealthGate::Silent, now));
         }
-        // The series of a new host may only begin with its first requests.
-        (Some((HealthGate::New, since)), None)
-            if now.since(since) >= check.warm_up.max(check.unhealthy_for)
-                && judgement.health.failing_since.is_none() =>
+        // The series of a new host may only begin with its first requests. But a counter that reads the host must have succeeded.
+        (Some((HealthGate::New, since)), _)
+            if result.map_or(!host.readings.lacks_series, |_| is_read(host))
+                && now.since(since) >= check.warm_up.max(check.unhealthy_for)
+                && judgement.condition() != Condition::Failing =>
         {
             judgement.admit(now);
         }
@@ -326,10 +345,12 @@ fn update_service(
 /// Whether a machine was healthy before a restore, and refuses the logins of the restored control plane. That says nothing about
 /// its application: its host key, or the key for the login, may be newer than the backup.
 fn refuses_login_after_restore(host: &Host) -> bool {
-    host.health.is_proven
-        && host.health.failing_since.is_none()
-        && host.readings.data_status == Some(DataStatus::Silent)
-        && !host.readings.is_silent
+    host.health.is_proven && host.health.failing_since.is_none() && host.readings.refuses_login
+}
+
+fn lacks_first_list_after_restore(cluster: &Cluster) -> bool {
+    let Balancers { entries, records, .. } = &cluster.balancers;
+    cluster.awaits_provider && !entries.is_empty() && records.is_empty()
 }
 
 /// Whether a host that has failed repeatedly must still stay out. A passed check is not enough, because a host that fails only under

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use rscaler_command::cluster_changes::ClusterChange;
 use rscaler_decide::observed::Host;
+use rscaler_model::health::Verdict;
 use rscaler_model::{DataStatus, FactType, MachineStage, ReplaceReason};
 
 use super::census::{Census, has_fault_mark, is_replaceable, launch_order};
@@ -79,7 +80,7 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
     if missing > launches_left {
         let failed =
             census.select(|host| is_replaceable(host) && (host.verdict.is_broken() || has_fault_mark(host)));
-        reasons.extend(Reason::about(ReasonKind::MachineLimit, failed));
+        reasons.extend(Reason::about(ReasonKind::MachineLimit, [failed, census.kept.clone()].concat()));
     }
     if census.policy.scaling.not_before > census.cluster.elapsed {
         return Vec::new();
@@ -118,10 +119,18 @@ fn host_to_recycle<'a>(census: &Census<'a>, missing: usize) -> Option<&'a Host> 
     if missing + waiting == 0 {
         return None;
     }
+    let untried = census.count(|host| {
+        host.is_coming() && host.progress.has_pool_host
+            || host.is_capacity && host.verdict == Verdict::Untried
+    });
     let failed = census.select(|host| {
         let may_work_after_set_up = match host.mark() {
             _ if host.is_member => census.has_never_worked(host) && census.staying() == 0,
-            Some(ReplaceReason::Unhealthy) => host.is_leaving() || is_down(census.cluster, host),
+            Some(ReplaceReason::Unhealthy) => {
+                // A host that passes the check again may be all that works, until the new machines have shown that they do.
+                let may_be_needed = host.health.failing_since.is_none() && untried > 0;
+                host.is_leaving() || is_down(census.cluster, host) && !may_be_needed
+            }
             Some(ReplaceReason::Outdated) => true,
             Some(ReplaceReason::Unreachable) => pool.has_start_script,
             _ => false,

@@ -27,6 +27,8 @@ pub(super) struct Memory {
     pub(super) failures: u32,
     /// How often in a row the host has had to return, because too few hosts were serving without it.
     pub(super) recalls: u32,
+    /// Whether the host has failed the health check without requests, and has not passed it since.
+    pub(super) is_broken: bool,
 }
 
 impl Memory {
@@ -34,7 +36,12 @@ impl Memory {
         if host.record.is_empty() {
             return Memory::in_notes(host.health.notes);
         }
-        rscaler_codec::decode_first(&host.record).unwrap_or_default()
+        Memory::decode(&host.record).unwrap_or_default()
+    }
+
+    /// Zero bytes stand for the fields that an earlier release has not written.
+    fn decode(record: &[u8]) -> Option<Memory> {
+        rscaler_codec::decode_first(&[record, &[0; 8]].concat()).ok()
     }
 
     /// Reads the memory of release 0.4.0, which stored it in the notes of a host's health.
@@ -51,12 +58,13 @@ impl Memory {
             spare_since,
             failures: notes.relapses,
             recalls: notes.is_recalled.into(),
+            is_broken: false,
         }
     }
 
     /// Encodes the record that replaces `before`, and keeps any fields that a later version has appended to it.
     pub(super) fn encode(self, before: &[u8]) -> Vec<u8> {
-        let known = rscaler_codec::decode_first::<Memory>(before).ok();
+        let known = Memory::decode(before);
         let later_fields =
             known.and_then(|known| before.get(rscaler_codec::size_plain(&known)..)).unwrap_or_default();
         if self == Memory::default() && later_fields.is_empty() {
@@ -96,6 +104,13 @@ mod tests {
             rscaler_codec::decode_plain::<(Memory, String)>(&record).unwrap(),
             (after, "later".to_string())
         );
+    }
+
+    #[test]
+    fn a_record_of_an_earlier_release_keeps_its_fields() {
+        let memory = Memory { out_since: Some(Timestamp(7)), recalls: 3, ..Memory::default() };
+        let record = memory.encode(&[]);
+        assert_eq!(Memory::decode(&record[..record.len() - 1]), Some(memory));
     }
 
     #[test]

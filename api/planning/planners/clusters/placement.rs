@@ -22,7 +22,7 @@ pub enum Rule {
     TooFewServe,
     /// The host is no longer needed, and leaves at the end of the guard's grace period.
     LeavesLater,
-    /// A job waits to drain the host, but all other hosts are worse.
+    /// A job waits to drain the host, which may be working, until another host serves.
     LastServing,
     /// The host is out of service, but the cluster has no better one.
     LastResort,

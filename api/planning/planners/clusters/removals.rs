@@ -11,12 +11,15 @@ use rscaler_model::health::{CheckResult, Verdict};
 
 use super::census::{Census, has_fault_mark, launch_order};
 use super::health::{is_read, is_stopped, is_unproven};
+use super::memory::Memory;
 use super::reasons::{Reason, ReasonKind};
 use super::{guard, marks};
 
 /// A provider gives two minutes' notice before it takes a machine back. The last member of a cluster serves for this part of that
 /// time, and drains during the rest.
 const LAST_MEMBER_SERVES_FOR: Duration = Duration::from_secs(60);
+/// The load of a silent host is unknown. Once a successor answers, the rules get this long to find out how many hosts that load needs.
+const LOAD_KNOWN_AFTER: Duration = Duration::from_secs(300);
 
 pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<ClusterChange> {
     let groups = [
@@ -31,6 +34,9 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
             if host.mark().is_none() && census.has_never_worked(host) {
                 // With this mark, the deletion does not wait for a sample that shows the host idle.
                 changes.extend(marks::mark_for_replacement(host, ReplaceReason::Unhealthy));
+            } else if has_recovered(host) {
+                // With this mark, it does wait.
+                changes.push(ClusterChange::Mark(host.name.clone(), Some(ReplaceReason::Surplus)));
             }
             changes.push(ClusterChange::Remove(host.name.clone(), why.to_string()));
         }
@@ -40,6 +46,14 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
         }
     }
     changes
+}
+
+/// Whether a machine passes the health check again, although it is replaced for its failures. It may have taken new work.
+fn has_recovered(host: &Host) -> bool {
+    (host.mark(), host.health.failing_since, host.health.is_proven)
+        == (Some(ReplaceReason::Unhealthy), None, true)
+        && is_read(host)
+        && host.verdict != Verdict::Rejected
 }
 
 /// Returns how many hosts must remain. If a person removes a host, the desired number can fall below `min` for a moment.
@@ -178,8 +192,11 @@ fn may_be_needed(census: &Census<'_>, host: &Host) -> bool {
     match host.mark() {
         Some(ReplaceReason::Surplus) => host.is_member && census.policy.has_stale_list,
         Some(ReplaceReason::Renewed) => {
+            let silent_since = Memory::of(host).silent_since;
             host.verdict == Verdict::Returning
                 || host.orders.is_in_batch && !host.is_member && !host.verdict.is_broken()
+                || host.is_member
+                    && silent_since.is_some_and(|since| census.cluster.now.since(since) < LOAD_KNOWN_AFTER)
         }
         _ => false,
     }

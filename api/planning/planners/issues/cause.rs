@@ -132,6 +132,8 @@ causes! {
     DeletionWaits { host: Name, why: String } => Scaling, Warning, "waiting", ScalingBlocked;
     /// Deleting a host's machine fails.
     DeletionFails { host: Name, why: String } => Scaling, Warning, "waiting", ScalingBlocked;
+    /// A machine was not deleted, because a step of its removal has failed.
+    MachineKept { hosts: Hosts, why: String } => Scaling, Warning, "waiting", OutOfService;
     /// The removal of a host waits for other hosts to work, and no new host is coming.
     RemovalStalls { hosts: Hosts } => Scaling, Warning, "waiting", ScalingBlocked;
     /// A cluster does not shrink, because one of its hosts has no values for a scaling rule.

@@ -220,6 +220,7 @@ fn a_removal_that_waits_alerts_unless_a_successor_is_coming_or_another_alert_fir
             failures: 0,
             is_failing: false,
             is_unreachable: false,
+            is_kept: false,
             is_set_up: true,
             should_serve: true,
             is_cordoned: false,

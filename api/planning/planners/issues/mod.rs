@@ -13,6 +13,7 @@ pub mod finders;
 mod intermittent;
 #[cfg(test)]
 mod issues_test;
+mod reason_wording;
 pub mod signals;
 pub mod wording;
 

@@ -195,6 +195,11 @@ pub fn detail(issue: &Issue, audience: Audience) -> String {
         Cause::DeletionFails { host, why } => {
             format!("Host `{host}` can't be deleted: {}.", why.trim_end_matches('.'))
         }
+        Cause::MachineKept { hosts, why } => format!(
+            "Host {hosts} stays out of service: {}. Save what you need, and delete the machine with `rscaler scale replace {cluster} --host {}`.",
+            why.trim_end_matches('.'),
+            hosts.first
+        ),
         Cause::HostWithoutValues { host } => {
             format!("It does not shrink while host `{host}` has no values: fix its readings, or cordon it.")
         }

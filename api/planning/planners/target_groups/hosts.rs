@@ -64,6 +64,11 @@ impl<'a> Planner<'a> {
 
     pub(super) fn plan(&mut self, host: &Host, instance: &Instance) -> HostPlan {
         note_owed_capacity(host, instance, self.withdrawals);
+        let awaits_standby = self.withdrawals.instances.get_mut(&host.instance).is_some_and(|withdrawal| {
+            withdrawal.awaits_standby &=
+                matches!(instance.lifecycle, Lifecycle::InService | Lifecycle::Unknown);
+            withdrawal.awaits_standby
+        });
         let mut planned = if host.want.is_out() {
             self.leave(host, instance)
         } else if host.want == Want::Serving && !self.leaving.contains(&host.instance) {
@@ -91,8 +96,8 @@ impl<'a> Planner<'a> {
         {
             planned.attachment = Attachment::Withheld(why);
         }
-        // One read may be older than the last call, so the record stays until a second one agrees.
-        if planned.attachment == Attachment::Attached && host.attachment == Attachment::Attached {
+        // Reads may be older than the last call. So the record stays until one has shown the standby, and two more its end.
+        if !awaits_standby && [&planned.attachment, &host.attachment] == [&Attachment::Attached; 2] {
             self.withdrawals.instances.remove(&host.instance);
         }
         planned

@@ -30,7 +30,8 @@ impl Sizes {
         withdrawals: &mut Withdrawals,
     ) -> Vec<Call> {
         let Some(Some(group)) = self.groups.get_mut(name) else { return Vec::new() };
-        withdrawals.instances.entry(host.instance.clone()).or_default().standby_in = Some(name.to_string());
+        let withdrawal = withdrawals.instances.entry(host.instance.clone()).or_default();
+        (withdrawal.standby_in, withdrawal.awaits_standby) = (Some(name.to_string()), true);
         let decrements = group.desired > 0;
         group.desired = group.desired.saturating_sub(capacity);
         let mut calls = Vec::new();

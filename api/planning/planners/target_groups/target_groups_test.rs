@@ -168,6 +168,20 @@ fn an_instance_of_a_group_leaves_and_returns_through_standby() {
 }
 
 #[test]
+fn an_instance_returns_from_standby_however_late_a_read_shows_it() {
+    let mut case = Case::with_group(0, 2, 4);
+    case.add("a", Cordoned, Attached, Healthy);
+    assert_eq!(case.calls(), "standby");
+    case.withdrawals = case.plan().withdrawals;
+    case.hosts[0].want = Serving;
+    for _ in 0..10 {
+        case.withdrawals = case.plan().withdrawals;
+    }
+    case.observed.instances.get_mut("a").unwrap().lifecycle = Standby;
+    assert_eq!(case.calls(), "exit");
+}
+
+#[test]
 fn a_persons_standby_stays_and_only_a_cordon_takes_the_last_healthy_target() {
     for (want, calls) in [(Drained, ""), (Unhealthy, ""), (Cordoned, "standby")] {
         let mut case = Case::with_group(0, 1, 3);

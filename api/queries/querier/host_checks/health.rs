@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rscaler_handle::Handle;
-use rscaler_model::{DataStatus, Name, Timestamp};
+use rscaler_model::{DataStatus, Name, RunId, Timestamp};
 use rscaler_promql::{Options, Query, Value};
-use rscaler_state::State;
+use rscaler_state::clusters::is_serving;
+use rscaler_state::{Absence, State, was_absent};
 
 use crate::Querier;
 use crate::measured::{FreshnessQuery, FreshnessRule, LOG_LAG};
@@ -22,6 +23,16 @@ pub struct HealthReading {
     pub error: Option<String>,
     /// The counters that the health check reads on the host.
     pub counters: BTreeSet<Name>,
+}
+
+/// Whether a run does not wait for the health check of a host that it has changed. A host that was out of service for a fault of its own
+/// says nothing about the release, as long as a serving one can.
+pub fn is_excused(state: &State, run: RunId, host: &Name) -> bool {
+    was_absent(state, run, host)
+        && !state.absences(host).iter().any(|absence| matches!(absence, Absence::Stranded(..)))
+        && state
+            .node(host)
+            .is_some_and(|node| state.nodes_of(&node.cluster).any(|other| is_serving(state, other)))
 }
 
 /// Evaluates the health check at `at`, from the samples after `since`. Returns `None` if the host's cluster has none. This call blocks.

@@ -5,12 +5,12 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_model::{CounterSource, DAY, DataStatus, Name, SeriesId, Timestamp};
+use rscaler_model::{CounterSource, DAY, DataStatus, Kind, Name, SeriesId, Timestamp};
 use rscaler_promql::{Input, Inputs, StorageError};
-use rscaler_state::State;
+use rscaler_state::{State, is_marked_unmeasured};
 
-use super::recording_rules::TracedInputs;
-use super::{Coverage, Measurement, Scope, measurement_of, range_ms};
+use super::recording_rules::{TracedInputs, is_evaluated, metric_of, rules_recording};
+use super::{Coverage, Measurement, measurement_of, range_ms};
 use crate::results::locate;
 use crate::select::Selection;
 use crate::{LOOKBACK_MS, Querier, bounds};
@@ -73,6 +73,15 @@ impl Freshness {
     }
 }
 
+/// What the inputs of the rules behind a selector say about their results.
+#[derive(Default)]
+struct RuleFreshness<'a> {
+    /// How much older than a sample of each rule its inputs may be.
+    lags: BTreeMap<&'a Name, Duration>,
+    /// The freshness of each node if the rules have no result for it: that of their inputs.
+    without_result: Vec<(Name, DataStatus)>,
+}
+
 /// Identifies series that are read together.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Source {
@@ -120,15 +129,22 @@ impl Querier {
         let mut has_sources = selectors.is_empty();
         for input in selectors {
             let mut sources = self.sources(&input.matchers, query)?;
+            let mut counters = self.step(|state| rules_recording(state, input))?;
             if sources.is_empty() && counts_readings {
                 sources = self.sources(&whole_metric(input), query)?;
-            } else if sources.is_empty() && !input.is_alternative {
+            } else if sources.is_empty() && counters.is_empty() && !input.is_alternative {
                 return Ok(Freshness::default());
             }
-            has_sources |= !sources.is_empty();
-            let lags = self.add_inputs_of_rules(&mut freshness, traced, input, &sources, query)?;
-            let without_series = self.add_sources(&mut freshness, &sources, &lags, query)?;
+            counters.extend(sources.keys().map(|source| source.counter.clone()));
+            has_sources |= !counters.is_empty();
+            let rules = self.add_inputs_of_rules(&mut freshness, traced, input, &counters, query)?;
+            let without_series = self.add_sources(&mut freshness, &sources, &rules.lags, query)?;
             self.add_last_readings(&mut freshness, &sources, &without_series, query)?;
+            for (node, status) in
+                rules.without_result.iter().filter(|(node, _)| without_series.contains(node))
+            {
+                freshness.add(node, *status, query.rule);
+            }
         }
         if counts_readings && !has_sources {
             for node in query.nodes {
@@ -142,38 +158,43 @@ impl Querier {
         Ok(freshness)
     }
 
-    /// Notes the intervals of the sources' counters. For counters that are rules, it adds the nodes on which their inputs were not
-    /// measured, and returns how much older than a rule's sample its inputs may be.
+    /// Notes the intervals of the counters. For those that are rules, it adds the nodes on which their inputs were not measured.
     fn add_inputs_of_rules<'a>(
         &self,
         freshness: &mut Freshness,
         outer: &TracedInputs,
         selector: &Input,
-        sources: &'a Sources,
+        counters: &'a BTreeSet<Name>,
         query: &FreshnessQuery<'_>,
-    ) -> Result<BTreeMap<&'a Name, Duration>, StorageError> {
-        let mut lags = BTreeMap::new();
-        for counter in sources.keys().map(|source| &source.counter).collect::<BTreeSet<_>>() {
+    ) -> Result<RuleFreshness<'a>, StorageError> {
+        let mut rules = RuleFreshness::default();
+        for counter in counters {
             let interval = self.step(|state| state.counter(counter).map(|definition| definition.interval))?;
             freshness.slowest = freshness.slowest.max(interval.unwrap_or_default());
-            if query.rule == FreshnessRule::AnySeries {
-                continue;
-            }
             let Some(inner) = self.trace_rule(outer, selector, counter) else { continue };
             let of_inputs = self.freshness_of(&inner, query)?;
-            for (node, status) in &of_inputs.of_nodes {
-                if status.measured().is_none() {
-                    freshness.add(node, *status, query.rule);
-                }
-            }
             // Only the lag of this one rule counts here.
             let mut lag_ms = inner.lag_ms - outer.lag_ms;
             if query.rule == FreshnessRule::Strict {
                 lag_ms += inner.inputs.selectors.iter().map(range_ms).max().unwrap_or(0);
             }
-            lags.insert(counter, of_inputs.slowest + Duration::from_millis(lag_ms.unsigned_abs()));
+            let lag = Duration::from_millis(lag_ms.unsigned_abs());
+            let is_evaluated = self.step(|state| is_evaluated(state, counter))?;
+            for (node, status) in of_inputs.of_nodes {
+                match status.measured() {
+                    None => freshness.add(&node, status, query.rule),
+                    Some(at) if is_evaluated => {
+                        rules.without_result.push((node, DataStatus::Measured(at - lag)))
+                    }
+                    Some(_) => {}
+                }
+            }
+            // A scaling rule needs the time of its own samples, from which it follows the trend.
+            if query.rule != FreshnessRule::AnySeries {
+                rules.lags.insert(counter, of_inputs.slowest + lag);
+            }
         }
-        Ok(lags)
+        Ok(rules)
     }
 
     /// Adds the freshness of each source to its node. Returns the nodes for which no source has an answer.
@@ -220,13 +241,74 @@ impl Querier {
         let of_nodes = sources.keys().filter(|source| source.node.is_some());
         for counter in of_nodes.map(|source| &source.counter).collect::<BTreeSet<_>>() {
             for node in nodes {
-                let status = self.step(|state| freshness_of_reading(state, counter, node, query.at))?;
-                if let Some(status) = status.filter(|status| counts_failures || status.measured().is_some()) {
+                let (status, has_nulls) = self.step(|state| {
+                    (freshness_of_reading(state, counter, node, query.at), state.has_nulls(node, counter))
+                })?;
+                if has_nulls && !counts_failures {
+                    freshness.add(node, DataStatus::Silent, query.rule);
+                } else if let Some(status) =
+                    status.filter(|status| counts_failures || status.measured().is_some())
+                {
                     freshness.add(node, status, query.rule);
                 }
             }
         }
         Ok(())
+    }
+
+    /// The nodes of `query` that have no series of an expression's metrics, although their counters have some on other nodes.
+    pub(crate) fn nodes_without_series(
+        &self,
+        inputs: &Inputs,
+        query: &FreshnessQuery<'_>,
+    ) -> Result<BTreeSet<Name>, StorageError> {
+        let mut counters = BTreeSet::new();
+        let with_series = self.nodes_with_series(&TracedInputs::outermost(inputs), query, &mut counters)?;
+        let mut nodes = query.nodes - &with_series;
+        self.step(|state| {
+            let reads = |counter, node| {
+                state
+                    .counter(counter)
+                    .zip(state.node(node))
+                    .is_some_and(|(counter, node)| counter.is_read_on(node))
+            };
+            nodes = nodes
+                .iter()
+                .filter(|node| counters.iter().any(|counter| reads(counter, node)))
+                .cloned()
+                .collect();
+        })?;
+        Ok(nodes)
+    }
+
+    /// Also adds the counters of these series to `counters`.
+    fn nodes_with_series(
+        &self,
+        traced: &TracedInputs,
+        query: &FreshnessQuery<'_>,
+        counters: &mut BTreeSet<Name>,
+    ) -> Result<BTreeSet<Name>, StorageError> {
+        let mut nodes = BTreeSet::new();
+        // Each reading has `up`, whatever it has found.
+        for input in traced.inputs.selectors.iter().filter(|input| metric_of(input) != Some("up")) {
+            for rule in self.step(|state| rules_recording(state, input))? {
+                if let Some(inner) = self.trace_rule(traced, input, &rule) {
+                    nodes.extend(self.nodes_with_series(&inner, query, counters)?);
+                }
+            }
+            for (source, series) in self.sources(&input.matchers, query)? {
+                nodes.extend(self.step(|state| present_node(state, &source, &series))?);
+            }
+            for (source, series) in self.sources(&whole_metric(input), query)? {
+                // The `null` may stand for the very series that the selector wants.
+                nodes.extend(self.step(|state| {
+                    present_node(state, &source, &series)
+                        .filter(|node| !state.has_nulls(node, &source.counter))
+                })?);
+                counters.extend(source.node.map(|_| source.counter));
+            }
+        }
+        Ok(nodes)
     }
 
     /// The counters that have stored series which an expression reads.
@@ -304,7 +386,7 @@ fn freshness_of_reading(state: &State, counter: &Name, node: &Name, at: Timestam
     } else if check.failures_in_row == 0 {
         // The result is unknown: only a part of the output was invalid, and the series may have been in that part.
         None
-    } else if state.has_unreachable_check(node) {
+    } else if state.reachability(node).ssh_fault.is_some() {
         Some(DataStatus::Silent)
     } else {
         Some(DataStatus::Stopped(check.last))
@@ -368,14 +450,16 @@ fn freshness_of_source(
     let store = state.series();
     let lookback = Duration::from_millis(if counter.is_labelled() { LOOKBACK_MS.unsigned_abs() } else { 0 });
     let max_age = (counter.interval * INTERVALS).max(lookback);
-    let status = |id, coverage| measurement_of(state, id, coverage, Scope::WholeReading);
+    let status = |id, coverage| measurement_of(state, id, coverage);
     let current_samples = series.iter().filter_map(|id| {
         let last = Timestamp(store.live_at(*id)?);
         let is_current =
             at.since(last) <= max_age && status(*id, Coverage::Sufficient) == Measurement::Current;
         is_current.then_some(last)
     });
-    if let Some(oldest) = current_samples.min() {
+    // Other series say nothing about one that has no value.
+    let lacks_value = series.iter().any(|id| is_marked_unmeasured(state, *id));
+    if let Some(oldest) = current_samples.min().filter(|_| !lacks_value) {
         return Some(DataStatus::Measured(seen_by(at, oldest, counter.interval)));
     }
     if series.iter().all(|id| status(*id, Coverage::Insufficient) == Measurement::Ended) {
@@ -394,8 +478,14 @@ fn freshness_of_source(
     // A source counts as stopped only if its reading has failed. Otherwise it is possible that no peer has tried to read it.
     let has_failed =
         state.checks_of(&node).find(|(of, _)| *of == name).is_none_or(|(_, check)| check.failure.is_some());
-    let has_stopped = last <= since && has_failed && !state.has_unreachable_check(&node);
+    let has_stopped = last <= since && has_failed && state.reachability(&node).ssh_fault.is_none();
     Some(if has_stopped { DataStatus::Stopped(since) } else { DataStatus::Silent })
+}
+
+/// The node of a source, unless all its series are those of an earlier host of that name.
+fn present_node(state: &State, source: &Source, series: &[SeriesId]) -> Option<Name> {
+    let created = state.object(Kind::Node, source.node.as_ref()?)?.meta.created;
+    source.node.clone().filter(|_| series.iter().any(|id| state.series().live_at(*id) >= Some(created.0)))
 }
 
 fn last_reading(state: &State, counter: &Name, place: &str, at: Timestamp) -> Option<Timestamp> {

@@ -2,7 +2,7 @@
 //! has failed.
 //!
 //! [`measurement_of`] has the rule. A series is *current* if it has the samples that an expression needs, and its target is not down.
-//! Otherwise it has *ended* if a successful reading lacks it, or if its host or counter was removed. In all other cases it was *not
+//! Otherwise it has *ended* if its part of a reading has succeeded without naming it, or if its host or counter was removed. In all other cases it was *not
 //! measured*, and a missing result proves nothing.
 //!
 //! Whether a series without samples has ended is decided by [`why_missing`]. Triggers with `when` ask the same function in `apply`, so
@@ -10,13 +10,13 @@
 //!
 //! Two modules apply the rule to the series that an expression reads:
 //!
-//! | module | question | samples that it needs | [`Scope`] |
-//! | --- | --- | --- | --- |
-//! | [`vanished`] | May an alert end? | those of the selector's range | each series |
-//! | [`freshness`] | Is a host's health or a scaling measure up to date? | one recent sample | the whole reading |
+//! | module | question | samples that it needs |
+//! | --- | --- | --- |
+//! | [`vanished`] | May an alert end? | those of the selector's range |
+//! | [`freshness`] | Is a host's health, its work or a scaling measure up to date? | one recent sample |
 //!
-//! A recording rule stores samples even if its inputs were not measured, so alerts and health checks also check those inputs
-//! ([`recording_rules`]). Scaling measures do not. If the series behind an alert can't be found at all, [`lost_series`] decides.
+//! A recording rule stores samples even if its inputs were not measured, and may have no result although they were. So both modules
+//! also check those inputs ([`recording_rules`]). If the series behind an alert can't be found at all, [`lost_series`] decides.
 
 mod freshness;
 mod lost_series;
@@ -51,28 +51,16 @@ enum Coverage {
     Insufficient,
 }
 
-/// What must have succeeded for a missing series to count as ended.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Scope {
-    /// The whole reading. If a part of it fails, such as one of several JVMs, it ends no series. If it succeeds, it ends all series for
-    /// which it has no value, so that an idle host whose latency is `null` still counts as measured.
-    WholeReading,
-    /// The part of the reading that yields the series, whatever happened to the other parts.
-    EachSeries,
-}
-
 /// Says whether a series is current, has ended, or was not measured.
-fn measurement_of(state: &State, id: SeriesId, coverage: Coverage, scope: Scope) -> Measurement {
+fn measurement_of(state: &State, id: SeriesId, coverage: Coverage) -> Measurement {
     // If the target is down, even a recent sample dates from before the outage.
     if coverage == Coverage::Sufficient && !state.is_target_down(id) {
         return Measurement::Current;
     }
     let has_ended = match why_missing(state, id) {
         Missing::Ended => true,
-        Missing::NoValue => scope == Scope::WholeReading,
-        Missing::NoReading => {
-            scope == Scope::EachSeries && partial_readings::has_ended_in_successful_part(state, id)
-        }
+        Missing::NoValue => false,
+        Missing::NoReading => partial_readings::has_ended_in_successful_part(state, id),
     };
     if has_ended { Measurement::Ended } else { Measurement::NotMeasured }
 }

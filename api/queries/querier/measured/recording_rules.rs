@@ -1,9 +1,13 @@
 //! Traces the series of a recording rule or a query counter back to the series from which they were computed.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use rscaler_command::RuleHealth;
+use rscaler_labels::NAME;
 use rscaler_model::{Counter, CounterSource, Kind, Meta, Name};
 use rscaler_promql::{Input, Inputs, Query};
+use rscaler_state::State;
 
 use super::range_ms;
 use crate::Querier;
@@ -44,6 +48,26 @@ impl TracedInputs {
 /// When an object was last changed. Its creation does not count.
 pub(super) fn edited_ms(meta: &Meta) -> Option<i64> {
     (meta.version > 1).then_some(meta.updated.0)
+}
+
+/// The metric that a selector names.
+pub(super) fn metric_of(selector: &Input) -> Option<&str> {
+    selector.matchers.iter().find(|matcher| matcher.name() == NAME)?.exact()
+}
+
+/// The recording rules that write the metric of a selector, even if they have no results.
+pub(super) fn rules_recording(state: &State, selector: &Input) -> BTreeSet<Name> {
+    let rules = state.objects_of(Kind::Counter).filter(|(_, object)| {
+        let source = object.spec.get::<Counter>().map(|counter| &counter.source);
+        matches!(source, Some(CounterSource::Record(record)) if Some(record.metric.as_str()) == metric_of(selector))
+    });
+    rules.map(|(name, _)| name.clone()).collect()
+}
+
+/// Whether the evaluations of a recording rule succeed. The log has only those that change this.
+pub(super) fn is_evaluated(state: &State, rule: &Name) -> bool {
+    let progress = state.rule_progress(Kind::Counter, rule);
+    progress.is_some_and(|progress| matches!(progress.health, RuleHealth::Ok | RuleHealth::Unmatched(_)))
 }
 
 impl Querier {

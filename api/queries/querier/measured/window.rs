@@ -5,7 +5,7 @@ use rscaler_model::{Name, SeriesId};
 use rscaler_promql::{Need, Samples};
 use rscaler_state::State;
 
-use super::{Coverage, Measurement, Scope, measurement_of};
+use super::{Coverage, Measurement, measurement_of};
 
 /// A series has a gap if this many of its intervals have no sample.
 const GAP_INTERVALS: i64 = 3;
@@ -33,9 +33,9 @@ impl Facts {
         let interval_ms = definition.interval.as_millis() as i64;
         let delay_ms = interval_ms + definition.timeout.as_millis() as i64 + QUEUED_MS_MAX;
         let last_ms = state.series().latest(id)?.0;
-        let with_samples = measurement_of(state, id, Coverage::Sufficient, Scope::EachSeries);
+        let with_samples = measurement_of(state, id, Coverage::Sufficient);
         let without_samples = match with_samples {
-            Measurement::Current => measurement_of(state, id, Coverage::Insufficient, Scope::EachSeries),
+            Measurement::Current => measurement_of(state, id, Coverage::Insufficient),
             // The target is down, so the samples make no difference.
             Measurement::Ended | Measurement::NotMeasured => with_samples,
         };

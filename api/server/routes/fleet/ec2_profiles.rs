@@ -67,6 +67,7 @@ async fn launch(mut request: Request) -> Answer {
         labels: Default::default(),
         steps: Vec::new(),
         part: DeployPart::Launch,
+        pool_host: None,
     });
     let timeout = timeout.unwrap_or(kind.content().timeout_default().into());
     let what = act::inline(&request, kind, &RunRequest { timeout: Some(timeout), ..RunRequest::default() })?;

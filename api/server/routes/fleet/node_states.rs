@@ -7,6 +7,7 @@ use rscaler_model::{CheckStatus, CounterSource, FailureKind, Kind, Name, Timesta
 use rscaler_state::State;
 
 use super::nodes::newest_sample;
+use super::placements;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -76,10 +77,10 @@ pub(crate) fn host_status(state: &State, name: Name) -> Option<NodeState> {
         code: "plugin".to_string(),
         detail: format!("{counter} is {}: {}", alert.state, alert.text),
     });
-    let health = match refused {
+    let health = match state.reachability(&name) {
         _ if failures.is_empty() && !is_read(state, &name, &checks) => "not-read",
         _ if failures.is_empty() && alerts.is_empty() => "ok",
-        Some(_) if failures.len() == checks.len() => "unreachable",
+        reachability if reachability.login_fails() && !reachability.application_answers => "unreachable",
         _ => "failing",
     };
     let answered = checks.iter().filter(|status| has_answered(status)).map(|status| status.last);
@@ -96,7 +97,21 @@ pub(crate) fn host_status(state: &State, name: Name) -> Option<NodeState> {
         None if health == "failing" => worst,
         None => None,
     };
+    let is_leaving = state.cordon(&name).is_some() && state.may_get_requests(&name);
+    let balancer_failure = if is_leaving {
+        placements::why_not_dropped(state, &name)
+    } else {
+        placements::why_list_is_missed(state, &name)
+    };
+    let in_balancer = is_leaving || balancer_failure.is_some();
+    let mut out_of_service = super::service::absences(state, &name);
+    // A cordon is the first reason.
+    if in_balancer && let Some(cordon) = out_of_service.first_mut() {
+        cordon.detail += ", but the load balancers have not dropped it yet";
+    }
     Some(NodeState {
+        in_balancer,
+        balancer_failure,
         state: health.to_string(),
         counters: checks.len() as u32,
         failing: failures.len() as u32,
@@ -104,7 +119,7 @@ pub(crate) fn host_status(state: &State, name: Name) -> Option<NodeState> {
         last_contact: last_contact.map(Into::into),
         failure,
         stage: state.machine(&name).map(|machine| machine.stage.into()),
-        out_of_service: super::service::absences(state, &name),
+        out_of_service,
         releases: super::service::releases(state, &node.cluster, &name),
         node: name,
     })

@@ -1,8 +1,9 @@
 //! Whether each host of a cluster is in its balancers, and which rule has decided that.
 
-use rscaler_model::Name;
+use rscaler_command::Attachment;
+use rscaler_model::{Name, Target};
 use rscaler_planners::clusters::placement::{self, Condition, Placement, Rule};
-use rscaler_state::{State, clusters, target_groups};
+use rscaler_state::{State, balancer_records, clusters, target_groups};
 use rscaler_types::HostPlacement;
 
 const SHOWN_MAX: usize = 1000;
@@ -20,6 +21,46 @@ pub(super) fn of_cluster(state: &State, cluster: &Name) -> Vec<HostPlacement> {
     let mut all = placement::of_hosts(&clusters::observe(state, cluster));
     all.sort_by_key(|placed| placed.rule == Rule::InService && placed.condition == Condition::Healthy);
     all.into_iter().take(SHOWN_MAX).map(|placed| show(state, placed, service.unhealthy.is_some())).collect()
+}
+
+/// Why a cordoned host may stay in a balancer that a selector chooses: that balancer was cordoned first, and so gets no list.
+pub(super) fn why_list_is_missed(state: &State, host: &Name) -> Option<String> {
+    let since = state.cordon(host)?.since;
+    let cluster = &state.node(host)?.cluster;
+    // This spares most hosts the costly look at their whole cluster.
+    state.service_of(cluster).balancers.iter().find(|step| {
+        let Target::Selected(selector) = &step.target else { return false };
+        selector
+            .cluster
+            .as_ref()
+            .is_none_or(|of| state.nodes_of(of).any(|other| state.cordon(other).is_some()))
+    })?;
+    let cordoned = clusters::observe(state, cluster).balancers.cordoned;
+    let (balancer, _) = cordoned.iter().find(|(balancer, at)| *balancer != host && **at <= since)?;
+    Some(format!("the load balancer on `{balancer}` gets no list until `rscaler uncordon {balancer}`"))
+}
+
+/// Why a balancer still has a host that should have left. `None` while an update is under way or due.
+pub(super) fn why_not_dropped(state: &State, host: &Name) -> Option<String> {
+    let cluster = &state.node(host)?.cluster;
+    if state.is_plane_paused() {
+        return Some("the control plane is paused: run `rscaler resume`".to_string());
+    }
+    if let Attachment::Changing(Some(why)) = state.attachment(host) {
+        return Some(why.clone());
+    }
+    balancer_records(state, cluster).find_map(|record| {
+        let may_list = record.listed.contains(host) || record.confirmed.is_none();
+        let has_refused = may_list && record.run.is_none() && !record.sent.contains_key(host);
+        let of_list = record.failure.as_ref().filter(|_| has_refused);
+        let of_drain = record.drain_failure.as_ref().filter(|_| record.draining.get(host) == Some(&None));
+        let failure = &of_list.or(of_drain)?.last;
+        Some(format!(
+            "{}{}",
+            failure.run.map(|run| format!("run {run} has failed: ")).unwrap_or_default(),
+            failure.reason
+        ))
+    })
 }
 
 fn show(state: &State, placed: Placement, is_checked: bool) -> HostPlacement {

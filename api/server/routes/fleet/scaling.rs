@@ -6,7 +6,10 @@ use std::time::Duration;
 use rscaler_command::{Command, RenewalChange, StartRun, StartStep, What};
 use rscaler_decide::scale;
 use rscaler_handle::Handle;
-use rscaler_model::{Arguments, Cause, Kind, Name, OnFailure, Scope, Target};
+use rscaler_model::{
+    Action, ActionKind, Arguments, Cause, DeployNodeAction, DeployPart, Kind, MachineSource, Name, OnFailure,
+    RemovePart, Retry, Scope, Supply, Target,
+};
 use rscaler_planners::clusters::ReasonKind;
 use rscaler_planners::issues::finders::scaling::Cluster;
 use rscaler_state::{ClusterSize, Release, State};
@@ -148,17 +151,43 @@ async fn check(mut request: Request) -> Answer {
     let profile = act::existing(&request, Kind::MachineProfile).await?;
     let CheckMachines { cluster, ssh_profile, .. } = request.json().await?;
     request.referred(|state| check_ssh_profile_exists(state, &ssh_profile)).await?;
-    let unknown_hosts = request.ctx.handle().read(|state| {
-        if state.needs_recorded_keys(&ssh_profile) { state.unknown_hosts(&profile) } else { 0 }
-    });
-    let count = unknown_hosts.clamp(1, CHECKED_MAX);
-    let what = What::Inline(Arc::new(rscaler_state::profile_check(profile, ssh_profile)));
-    let on_failure = if count > 1 { OnFailure::Continue } else { OnFailure::Stop };
-    let steps = vec![StartStep { what, target: Target::Cluster, on_failure, with: Arguments::new() }; count];
+    let hosts = request.ctx.handle().read(|state| hosts_to_check(state, &profile));
+    let on_failure = if hosts.len() > 1 { OnFailure::Continue } else { OnFailure::Stop };
+    let steps = Vec::from_iter(hosts.into_iter().map(|host| {
+        let what = What::Inline(Arc::new(profile_check(profile.clone(), ssh_profile.clone(), host)));
+        StartStep { what, target: Target::Cluster, on_failure, with: Arguments::new() }
+    }));
     let start = StartRun { scope: Scope { cluster: Some(cluster), node: None }, steps };
     let caller = request.caller()?;
     request.ctx.handle().read(|state| caller.may_start(state, &start))?;
     act::started(&request, &request.submit(0, Command::StartRun(start)).await?).await
+}
+
+/// The addresses of a pool, or a single `None` for a profile that makes its machines. A pool may have more than one run can check, so
+/// the free ones without recorded keys come first.
+fn hosts_to_check(state: &State, profile: &Name) -> Vec<Option<String>> {
+    let Some(Supply::Pool { hosts, .. }) = state.machine_profile(profile).map(|profile| &profile.supply)
+    else {
+        return vec![None];
+    };
+    let free = state.free_hosts(hosts, None);
+    let mut hosts = hosts.clone();
+    hosts.sort_by_key(|host| (!free.contains(&host), state.has_pool_keys(profile, host)));
+    hosts.into_iter().take(CHECKED_MAX).map(Some).collect()
+}
+
+/// The action that makes a machine of a profile, logs in to it, and deletes it. As a run, it leaves no machine behind if a peer dies.
+fn profile_check(profile: Name, ssh_profile: Name, pool_host: Option<String>) -> Action {
+    let (jvms, labels, steps) = Default::default();
+    let source = MachineSource::Profile(profile);
+    let deploy =
+        DeployNodeAction { source, ssh_profile, jvms, labels, steps, part: DeployPart::Check, pool_host };
+    let usual = rscaler_state::default_removal(RemovePart::Terminate, None);
+    Action {
+        kind: ActionKind::DeployNode(deploy),
+        retry: Retry { attempts: 1, ..usual.retry.clone() },
+        ..usual
+    }
 }
 
 fn check_ssh_profile_exists(state: &State, name: &Name) -> Result<(), Problem> {
@@ -241,7 +270,9 @@ fn show_release(release: &Release) -> ClusterRelease {
 fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
     let cluster = &observed.name;
     state.object(Kind::Cluster, cluster)?;
-    let size = state.size_of(cluster);
+    let mut size = state.size_of(cluster);
+    // Nothing more happens to a kept machine until a person acts.
+    size.leaving -= state.machines_of(cluster).filter(|(_, machine)| machine.is_kept()).count() as u32;
     let machines = state.machines_of(cluster).map(|(node, machine)| Machine {
         waiting: waiting(state, node, machine),
         ..Machine::new(node, machine)
@@ -381,6 +412,7 @@ mod tests {
             results: [(Purpose::Unhealthy, Ok(values))].into(),
             unmatched: BTreeMap::new(),
             data_statuses: [(Purpose::Unhealthy, data_statuses)].into(),
+            without_series: Default::default(),
         };
         driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();
         let changes = rscaler_observe::clusters::plan(&driver.state);

@@ -25,8 +25,12 @@ pub fn explain_scaling(
             parts.push(format!("{} being removed", size.leaving));
         }
         let missing = desired.saturating_sub(size.staying());
-        if missing > 0 {
-            parts.push(format!("{missing} missing"));
+        let replaced = missing.min(size.replaced);
+        if replaced > 0 {
+            parts.push(format!("{replaced} waiting to be replaced"));
+        }
+        if missing > replaced {
+            parts.push(format!("{} missing", missing - replaced));
         }
         let text = format!("It should have {}: {}.", nodes(desired), parts.join(", "));
         let failure = match &row.failure {
@@ -44,7 +48,7 @@ pub fn explain_scaling(
     let wanted = wanted.max().unwrap_or(desired);
     match verdict.held {
         None if size.serving > desired => {
-            let why = "rscaler removes only hosts whose machine it has made, and that are neither protected nor busy";
+            let why = "rscaler removes only hosts whose machine it has launched by itself, and that are neither protected nor busy";
             (format!("It needs only {}, but has {}: {why}.", nodes(desired), size.serving), None)
         }
         None => ("It has as many hosts as it needs.".to_string(), None),

@@ -6,6 +6,7 @@ use std::time::Duration;
 use rscaler_access::Access;
 use rscaler_documents::packs::{self, grants};
 use rscaler_model::{CheckStatus, Counter, CounterSource, Kind, Name, NamedServer, Node};
+use rscaler_observe::servers::follows_names;
 use rscaler_state::servers::{self, Health, REMEMBERED, Server};
 use rscaler_state::{State, causes};
 use rscaler_types::{Check, CheckFailure, List, ServiceState, ServiceStatus};
@@ -169,7 +170,7 @@ impl Reading<'_> {
         let mut all = Vec::from_iter(
             names.into_iter().map(|server| self.of_server(server, &read, stale_reason.as_deref())),
         );
-        if read.is_empty() && (all.is_empty() || !servers::follows_names(state, self.counter)) {
+        if read.is_empty() && (all.is_empty() || !follows_names(state, self.counter)) {
             all.extend(self.of_whole_host(stale_reason));
         }
         all
@@ -178,7 +179,7 @@ impl Reading<'_> {
     /// The status of one server. `read` has the servers of the last reading.
     fn of_server(&self, server: &str, read: &[Server], stale_reason: Option<&str>) -> ServiceStatus {
         let service = |state| self.host.service(self.pack, Some(server), state);
-        if !servers::follows_names(self.host.state, self.counter) {
+        if !follows_names(self.host.state, self.counter) {
             let why = "the counter's script knows no named servers: see `rscaler packs update`";
             return ServiceStatus { reason: Some(why.into()), ..service(ServiceState::Unknown) };
         }
@@ -207,7 +208,7 @@ impl Reading<'_> {
         let has_failed_since =
             state.checks_of(name).any(|(_, other)| other.failure.is_some() && other.last > newest);
         // Another counter may have been the first to find that the host is unreachable.
-        if has_failed_since && !is_by_jvm && state.has_unreachable_check(name) {
+        if has_failed_since && !is_by_jvm && state.reachability(name).ssh_fault.is_some() {
             return Some("its host does not answer".to_string());
         }
         let is_old = state.clock().wall.since(newest) > FRESH_MIN.max(3 * self.definition.interval);
@@ -250,7 +251,7 @@ impl Reading<'_> {
         // The result of a check may be stored a moment before its samples.
         let is_new = self.host.state.clock().wall.since(check.last) < SAMPLES_DELAY_MAX;
         Some(match (stale_reason, failure) {
-            (None, _) if is_new && servers::follows_names(self.host.state, self.counter) => {
+            (None, _) if is_new && follows_names(self.host.state, self.counter) => {
                 service(ServiceState::Pending, None)
             }
             (Some(why), _) => service(ServiceState::Unknown, Some(why)),

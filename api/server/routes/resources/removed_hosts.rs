@@ -3,7 +3,8 @@
 
 use rscaler_access::VIEW;
 use rscaler_access::caller::Caller;
-use rscaler_model::{Cluster, FollowedInventory, Kind, Name, Spec};
+use rscaler_model::{Cluster, FollowedInventory, Kind, Name, Node, Spec};
+use rscaler_state::State;
 use rscaler_types::{Applied, Fields, Problem, ResourceRef};
 
 use super::convert;
@@ -78,7 +79,7 @@ fn why_removed(request: &Request, caller: &Caller, document: &Wanted) -> Option<
     request.ctx.handle().read(|state| {
         let spec = state.spec(Kind::Cluster, &node.cluster).and_then(Spec::get::<Cluster>);
         let follows = spec.is_some_and(|cluster| cluster.inventory.is_some());
-        let why = if state.was_removed(name, &node) {
+        let why = if was_removed(state, name, &node) {
             "scaling has removed it"
         } else if was_listed && follows && state.node(name).is_none() {
             "its cluster's inventory decides whether it exists"
@@ -87,4 +88,11 @@ fn why_removed(request: &Request, caller: &Caller, document: &Wanted) -> Option<
         };
         caller.has_for(state, VIEW, &cluster).then_some(why)
     })
+}
+
+/// Whether this host was deleted together with its machine, and has not been added again.
+fn was_removed(state: &State, name: &Name, node: &Node) -> bool {
+    let is_other = |present: &Node| state.machine(name).is_some() && present.hostname != node.hostname;
+    state.node(name).is_none_or(is_other)
+        && state.removed_hosts(&node.cluster).any(|(old, hostname)| old == name && *hostname == node.hostname)
 }

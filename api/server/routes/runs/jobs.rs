@@ -3,7 +3,7 @@
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, On, VIEW};
 use rscaler_command::{Command, StartJob};
-use rscaler_model::{ActionKind, Kind, Name, Parameter, RunId, Scope, StepPart, Target};
+use rscaler_model::{ActionKind, Kind, Name, Parameter, RunId, Scope, SourceKind, StepPart, Target};
 use rscaler_state::{State, StepPreview, job_queue};
 use rscaler_types::old_wording;
 use rscaler_types::{
@@ -102,6 +102,9 @@ pub(super) async fn plan_of(request: &Request, start: &StartJob) -> Result<JobPl
     plan.warnings = rollout_warnings::unknown_metrics(request.ctx.handle(), &steps).await;
     plan.warnings.extend(request.ctx.handle().read(|state| {
         let drains = state.job(&start.job)?.pace?.drains && !start.choices.check;
+        // A rollback waits for no other host.
+        let drains =
+            drains && start.choices.source.as_ref().is_none_or(|source| source.kind == SourceKind::Promotion);
         if drains { rollout_warnings::last_server(state, &plan.batches) } else { None }
     }));
     plan.warnings.extend(scripts::check_start(request.ctx.handle(), start).await?);

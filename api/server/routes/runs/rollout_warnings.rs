@@ -12,7 +12,6 @@ use rscaler_state::clusters::is_serving;
 use rscaler_state::{RETURN_WAIT_MAX, State, StepPreview, holds};
 use rscaler_types::{PlannedStep, old_wording};
 
-use crate::routes::fleet::node_states::host_status;
 use crate::routes::reply::and_more;
 
 const EVALUATED_WITHIN: Duration = Duration::from_secs(15);
@@ -23,15 +22,14 @@ pub(super) fn unreachable_hosts(handle: &Handle, steps: &[PlannedStep]) -> Optio
     const NAMED_MAX: usize = 8;
     let planned: BTreeSet<&Name> =
         steps.iter().filter(|step| !step.skipped).flat_map(|step| &step.nodes).collect();
-    let down: Vec<&str> =
-        planned.into_iter().filter(|node| is_unreachable(handle, node)).map(Name::as_str).collect();
+    let down: Vec<&str> = planned
+        .into_iter()
+        .filter(|node| handle.read(|state| state.reachability(node).login_fails()))
+        .map(Name::as_str)
+        .collect();
     let named = down[..down.len().min(NAMED_MAX)].join(", ");
     let more = and_more(down.len().saturating_sub(NAMED_MAX));
     (!down.is_empty()).then(|| format!("{named}{more} cannot be reached now"))
-}
-
-fn is_unreachable(handle: &Handle, node: &Name) -> bool {
-    handle.read(|state| host_status(state, node.clone())).is_some_and(|status| status.state == "unreachable")
 }
 
 /// Warns if draining a host would leave no host of its cluster in service. A batch is made smaller if it would take all hosts that serve,

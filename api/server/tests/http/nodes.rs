@@ -12,7 +12,14 @@ async fn report_check(fixture: &Fixture, counter: &str, at: i64, failure: Option
     let epoch = fixture.handle.read(|state| state.assignment(&name("web01")).unwrap().epoch);
     let failures = u32::from(failure.is_some());
     let failure = failure.map(|(kind, detail)| (kind, detail.to_string()));
-    let report = CheckReport { counter: name(counter), at: Timestamp(at), failure, failures, output: None };
+    let report = CheckReport {
+        counter: name(counter),
+        at: Timestamp(at),
+        failure,
+        failures,
+        output: None,
+        facts: Default::default(),
+    };
     let batch = CheckBatch { node: name("web01"), epoch, reports: vec![report] };
     fixture.handle.submit(Actor::System, Command::Checks(batch)).await.unwrap();
 }

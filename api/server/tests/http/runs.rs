@@ -454,6 +454,7 @@ async fn checks_say_why_there_is_no_data_and_are_searched() {
         failure: Some((FailureKind::Exit, "exit code 2".to_string())),
         failures: 1,
         output: Some(output),
+        facts: Default::default(),
     };
     let submit_report = async |report: &CheckReport| {
         let batch = CheckBatch { node: name("web01"), epoch, reports: vec![report.clone()] };

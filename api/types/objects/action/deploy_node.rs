@@ -69,6 +69,7 @@ impl From<DeployNodeAction> for rscaler_model::DeployNodeAction {
             (None, None) => MachineSource::Demo,
         };
         rscaler_model::DeployNodeAction {
+            pool_host: None,
             source,
             ssh_profile: action.ssh_profile,
             jvms: action.jvms,

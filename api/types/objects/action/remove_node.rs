@@ -15,8 +15,8 @@ pub struct RemoveNodeAction {
     #[serde(default)]
     #[schema(default = "oldest")]
     pub choose: Choose,
-    /// What runs on the host before it is deleted, such as a command that saves its logs. If a step fails, the host is deleted
-    /// nevertheless.
+    /// What runs on the host before it is deleted, such as a command that saves its logs. If a step fails on a machine
+    /// that has served and still answers, the machine is kept out of service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(default = json!([]))]
     pub steps: Vec<MachineStep>,

@@ -25,6 +25,9 @@ pub struct DeployNodeAction {
     pub steps: Vec<MachineStep>,
     /// The part of the deployment that this step of a run performs. A stored action always has the first part.
     pub part: DeployPart,
+    /// The address that a check of a pool tries. A stored action has none.
+    #[since(crate::level::KEPT_MACHINES)]
+    pub pool_host: Option<String>,
 }
 
 /// A part of a [`DeployNodeAction`].
@@ -70,6 +73,7 @@ impl ActionContent for DeployNodeAction {
     fn summarize(&self, summary: &mut Summary) {
         match (self.part, &self.source) {
             (DeployPart::EnterService, _) => summary.push("put the node into service"),
+            _ if let Some(host) = &self.pool_host => summary.push(&format!("log in to {host}")),
             (_, MachineSource::Ec2(profile)) => summary.push(&format!("launch an instance ({profile})")),
             (_, MachineSource::Profile(profile)) => summary.push(&format!("get a machine ({profile})")),
             (_, MachineSource::Demo) => summary.push("start a simulated host"),

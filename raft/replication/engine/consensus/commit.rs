@@ -19,8 +19,8 @@ use super::convert::to_position;
 use super::engine::{Raft, RaftEngine, Unhurried};
 use super::wire::Proposed;
 use crate::engine::store::{Space, SpaceWatch};
-use rscaler_command::Command;
 use rscaler_command::payload::Payload;
+use rscaler_command::{Change, Command};
 use rscaler_model::level;
 
 /// How long an unhurried proposal waits if no tick comes.
@@ -79,7 +79,7 @@ impl RaftEngine {
     /// Whether this payload may be committed even though the disks are nearly full.
     fn may_use_reserve(&self, payload: &Payload) -> bool {
         let is_spent = matches!(*self.space.borrow(), Space::Low { free_bytes, .. } if free_bytes < SpaceWatch::START_BYTES);
-        !is_spent && payload.decode().is_ok_and(|proposal| proposal.command.may_use_reserve())
+        !is_spent && payload.decode().is_ok_and(|proposal| helps_to_free_space(&proposal.command))
     }
 
     /// Returns the refusal if some peer could not read this payload. Called before the payload is in the log.
@@ -156,4 +156,28 @@ async fn write(
 
 fn no_outcome() -> Proposed {
     Proposed::Unknown("the outcome of the entry is not known".to_string())
+}
+
+/// Whether a command is accepted even if the disks are nearly full. That is so if it frees space, or if an operator needs
+/// it in order to free space.
+fn helps_to_free_space(command: &Command) -> bool {
+    match command {
+        Command::Configure(changes) => changes.iter().all(|change| match change {
+            Change::Put { spec, .. } => spec.kind().is_of_access(),
+            Change::Delete { .. } => true,
+        }),
+        Command::PutSettings { .. }
+        | Command::ChangeSettings { .. }
+        | Command::ChangeSettingsAndLimit { .. }
+        | Command::EndDeletionDelay
+        | Command::DeleteSamples { .. }
+        | Command::CutSamples { .. }
+        | Command::FreeSpace { .. }
+        | Command::ChangeLogins { .. }
+        // These two commands may use the reserve, because a control plane whose disks filled up under an older version needs them
+        // before it can use `FreeSpace`.
+        | Command::AnnouncePeer { .. }
+        | Command::UseLevel(_) => true,
+        _ => false,
+    }
 }

@@ -114,7 +114,15 @@ pub(super) fn convert(
     for (key, old::CheckStatus { last, failure, failures_in_row, failures_total, output }) in
         tables.take(b'C')?
     {
-        let status = CheckStatus { last, failure, failures_in_row, failures_total, output, full: None };
+        let status = CheckStatus {
+            last,
+            failure,
+            failures_in_row,
+            failures_total,
+            output,
+            full: None,
+            facts: Default::default(),
+        };
         rows.push(row(b'C', &key, &status));
     }
     for (key, old::Watched { from, clock, open, not_before }) in tables.take(b'G')? {

@@ -57,6 +57,7 @@ fn deploy() -> Action {
         labels: Default::default(),
         steps: Vec::new(),
         part: DeployPart::Launch,
+        pool_host: None,
     };
     let kind = ActionKind::DeployNode(deploy);
     Action { kind, timeout: Duration::from_secs(900), ..action(String::new(), 0) }

@@ -199,7 +199,7 @@ fn host(state: &State, name: &Name) -> BalancerHost {
     BalancerHost {
         keys: (!keys.is_empty()).then(|| fingerprint(&keys)),
         booted: booted.map(|(_, seconds)| Timestamp((seconds * 1000.0) as i64)),
-        is_unreachable: state.is_silent(name),
+        is_unreachable: state.reachability(name).is_silent(),
     }
 }
 

@@ -16,7 +16,7 @@ pub(super) fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> {
     if all.is_empty()
         && row.notes.has_stand_in
         && state.disowned_machine(host).is_some()
-        && state.is_silent(host)
+        && state.reachability(host).is_silent()
     {
         all.push(Absence::Silent);
     }
@@ -61,7 +61,7 @@ fn seems_down(state: &State, host: &Name) -> bool {
         && row.notes.left_at.is_none();
     let fails_without_requests = matches!(row.health_gate, Some((HealthGate::Unhealthy, _)))
         && row.notes.last_check == Some(CheckResult::Unreadable);
-    state.is_silent(host)
+    state.reachability(host).is_silent()
         || fails_without_requests
         || has_failed_from_start
         || matches!(row.health_gate, Some((HealthGate::Returning, _)))
@@ -101,4 +101,18 @@ fn tier(state: &State, host: &Name) -> Option<Tier> {
         });
     }
     Some(worst)
+}
+
+impl State {
+    /// For how long the readings of a node have had no answer. `None` if it answers, or if nothing logs in to it.
+    pub(crate) fn silence_of(&self, node: &Name) -> Option<std::time::Duration> {
+        let (counter, check) = self.last_login(node)?;
+        let interval = self.counter(counter)?.interval;
+        // Add the readings since the last report: a peer reports an answer at once, but a repeated failure only occasionally.
+        let unreported = self.globals.clock.wall.since(check.last).as_millis() / interval.as_millis().max(1);
+        let later = u32::try_from(unreported)
+            .unwrap_or(u32::MAX)
+            .saturating_add(check.failures_in_row.saturating_sub(1));
+        self.reachability(node).is_silent().then(|| interval.saturating_mul(later))
+    }
 }

@@ -52,7 +52,7 @@ impl State {
         let application = self.application(node);
         self.balancing.host(node).health_gate.is_some()
             || application.failing_since.is_some()
-            || self.is_silent(node)
+            || self.reachability(node).is_silent()
             || self.machine(node).is_some() && !application.is_proven
     }
 

@@ -13,9 +13,13 @@ use crate::balancing::verdict::has_orders;
 pub(super) fn rules(level: u16) -> &'static Rules {
     match level {
         ..level::HOST_IDENTITY => &BEFORE_HOST_IDENTITY,
+        level::HOST_IDENTITY..level::KEPT_MACHINES => &BEFORE_KEPT_MACHINES,
         _ => &TODAY,
     }
 }
+
+/// A host inherits from an older one at its address even if the keys have changed since it was added.
+const BEFORE_KEPT_MACHINES: Rules = Rules { note_new_keys: |_, _, _| (), ..TODAY };
 
 /// A person's rename needs no key check, a shared key confirms a host's name, and a name keeps its cordon under any key.
 const BEFORE_HOST_IDENTITY: Rules = Rules {
@@ -28,6 +32,7 @@ const BEFORE_HOST_IDENTITY: Rules = Rules {
     candidates_in: |_, cluster| Lookup::TrustedIn(cluster),
     identify: proof::identify,
     revoke_keys: |state, host| _ = state.identity.end_arrival(host),
+    ..BEFORE_KEPT_MACHINES
 };
 
 fn await_proof(

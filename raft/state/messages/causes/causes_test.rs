@@ -53,15 +53,22 @@ fn offer(driver: &mut Driver, trigger: &str, change: impl FnOnce(&mut Trigger)) 
 }
 
 fn read(driver: &mut Driver, host: &str, counter: &str, failure: Option<FailureKind>) {
-    report(driver, host, counter, failure.map(|kind| (kind, "no".to_string())));
+    report(driver, host, counter, failure.map(|kind| (kind, "no".to_string())), CheckFacts::default());
 }
 
-/// The connection to a host fails at the hop with this address.
-fn fail_at(driver: &mut Driver, host: &str, address: &str) {
-    report(driver, host, "raid", Some((FailureKind::Unreachable, format!("{address}: no"))));
+/// The connection to a host fails at this jump host, or else at the host itself.
+fn fail_at(driver: &mut Driver, host: &str, failed_jump: Option<u8>) {
+    let failure = Some((FailureKind::Unreachable, "no".to_string()));
+    report(driver, host, "raid", failure, CheckFacts { failed_jump, has_nulls: false });
 }
 
-fn report(driver: &mut Driver, host: &str, counter: &str, failure: Option<(FailureKind, String)>) {
+fn report(
+    driver: &mut Driver,
+    host: &str,
+    counter: &str,
+    failure: Option<(FailureKind, String)>,
+    facts: CheckFacts,
+) {
     let node = name(host);
     let epoch = driver.state.assignment(&node).unwrap().epoch;
     let report = CheckReport {
@@ -70,6 +77,7 @@ fn report(driver: &mut Driver, host: &str, counter: &str, failure: Option<(Failu
         failures: u32::from(failure.is_some()),
         failure,
         output: None,
+        facts,
     };
     driver.apply(Command::Checks(CheckBatch { node, epoch, reports: vec![report] })).unwrap();
 }
@@ -345,21 +353,21 @@ fn a_jump_host_hides_no_failing_check_from_a_receiver_that_does_not_hear_of_it()
 }
 
 #[test]
-fn a_jump_host_without_readings_is_known_by_the_errors_of_the_hosts_behind_it() {
-    for (what, address, is_muted, seconds_between, pages) in [
-        ("it fails", "gate:22", false, 7, 1),
-        ("it fails while it is muted", "gate:22", true, 7, 0),
-        ("the hosts die while it is muted", "10.0.0.11:22", true, 7, 2),
-        ("the first host was dead before", "gate:22", false, 130, 2),
+fn a_jump_host_without_readings_is_known_by_the_readings_of_the_hosts_behind_it() {
+    for (what, failed_jump, is_muted, seconds_between, pages) in [
+        ("it fails", Some(0), false, 7, 1),
+        ("it fails while it is muted", Some(0), true, 7, 0),
+        ("the hosts die while it is muted", None, true, 7, 2),
+        ("the first host was dead before", Some(0), false, 130, 2),
     ] {
         let mut driver = fleet(level::FEATURE_LEVEL);
         if is_muted {
             driver.put("mute", window(WindowScope::Node(name("bastion")), 0, 200));
         }
-        fail_at(&mut driver, "web01", address);
+        fail_at(&mut driver, "web01", failed_jump);
         driver.evaluate("host-down", &ALL_DOWN[1..2]);
         let mut messages = titles(&mut driver, seconds_between);
-        fail_at(&mut driver, "web02", address);
+        fail_at(&mut driver, "web02", failed_jump);
         driver.evaluate("host-down", &ALL_DOWN[1..]);
         messages.extend(titles(&mut driver, 7));
         assert_eq!(messages.len(), pages, "{what}: {messages:?}");

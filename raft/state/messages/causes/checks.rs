@@ -9,13 +9,11 @@ use rscaler_util::encodings::SshFailure;
 use super::components::{Failure, Role};
 use crate::State;
 use crate::incidents::server_of;
-use crate::limits::JUMPS_MAX;
+use crate::samples::reachability::COMPARED_MAX;
 use crate::samples::{is_plugin, ssh_outages};
 
 /// The planner sees a failed reading within this time, also across a change of leader.
 const NOTICED_WITHIN: Duration = Duration::from_secs(90);
-/// The newest error of a host is chosen from at most this many of its checks.
-const COMPARED_MAX: usize = 4;
 
 /// Whether an alert is about one check, server or site. The checks that fail with their host share the host's incident.
 pub fn has_own_incident(state: &State, trigger: &Name, alert: &Alert) -> bool {
@@ -48,10 +46,10 @@ pub fn fails_with_host(state: &State, node: &Name, counter: &Name) -> bool {
     let Some((kind, why)) = status(state, node, counter).and_then(|status| status.failure.as_ref()) else {
         return false;
     };
-    if is_of_ssh(*kind) {
+    if kind.is_of_ssh() {
         return true;
     }
-    let Some(fault) = ssh_fault(state, node) else { return false };
+    let Some(fault) = state.reachability(node).ssh_fault else { return false };
     if SshFailure::read(why).is_some() {
         return true;
     }
@@ -75,19 +73,23 @@ fn is_linux(state: &State, name: &Name) -> bool {
 
 /// Whether the path to a host leads through a jump host that a person has cordoned, and that does not answer.
 pub fn is_behind_cordoned_host(state: &State, node: &Name) -> bool {
-    let mut cordoned = jumps(state, node).filter(|jump| state.cordon(jump).is_some());
-    cordoned.any(|jump| ssh_fault(state, jump).is_some() || blocking_jump(state, node) == Some(jump))
+    let mut cordoned = state.jumps(node).filter(|jump| state.cordon(jump).is_some());
+    cordoned.any(|jump| {
+        state.reachability(jump).ssh_fault.is_some() || state.reachability(node).failed_hop == Some(jump)
+    })
 }
 
 /// Whether SSH to one of a host's jump hosts fails.
 pub fn is_behind_failing_jump(state: &State, node: &Name) -> bool {
-    jumps(state, node).any(|jump| ssh_fault(state, jump).is_some()) || blocking_jump(state, node).is_some()
+    state.jumps(node).any(|jump| state.reachability(jump).ssh_fault.is_some())
+        || state.reachability(node).failed_hop.is_some()
 }
 
-/// The jump hosts of a node to which SSH fails, the outermost first. `blocking` is its [`blocking_jump`].
+/// The jump hosts of a node to which SSH fails, the outermost first. `blocking` is its [`crate::Reachability::failed_hop`].
 pub(super) fn failing_jumps<'a>(state: &'a State, node: &Name, blocking: Option<&Name>) -> Vec<&'a Name> {
-    let mut failing: Vec<&Name> = jumps(state, node)
-        .filter(|jump| Some(*jump) == blocking || ssh_fault(state, jump).is_some())
+    let mut failing: Vec<&Name> = state
+        .jumps(node)
+        .filter(|jump| Some(*jump) == blocking || state.reachability(jump).ssh_fault.is_some())
         .collect();
     failing.reverse();
     failing
@@ -98,52 +100,7 @@ pub(in crate::messages) fn failing_path<'a>(
     state: &'a State,
     node: &'a Name,
 ) -> impl Iterator<Item = &'a Name> {
-    failing_jumps(state, node, blocking_jump(state, node)).into_iter().chain([node])
-}
-
-/// Returns the jump host at which the connection to a host failed. The jump host needs no counter of its own, because each SSH error begins
-/// with the `host:port` of the failed hop. Returns `None` if two hops share that address.
-pub(super) fn blocking_jump<'a>(state: &'a State, node: &Name) -> Option<&'a Name> {
-    jump_of(state, node)?;
-    let newest = failed_over_ssh(state, node).take(COMPARED_MAX).max_by_key(|status| status.last)?;
-    let (_, error) = newest.failure.as_ref()?;
-    let (address, _) = error.split_once(": ")?;
-    let (host, port) = address.rsplit_once(':')?;
-    let failed = (host.trim_matches(['[', ']']).to_string(), port.parse::<u16>().ok()?);
-    let path = state.host_path(node)?;
-    let mut matching = path.0.iter().rev().enumerate().filter(|(_, hop)| **hop == failed);
-    let (distance, _) = matching.next()?;
-    if matching.next().is_some() {
-        return None;
-    }
-    jumps(state, node).nth(distance.checked_sub(1)?)
-}
-
-/// The jump hosts of a node, the innermost first.
-fn jumps<'a>(state: &'a State, node: &Name) -> impl Iterator<Item = &'a Name> + use<'a> {
-    std::iter::successors(jump_of(state, node), move |jump| jump_of(state, jump)).take(JUMPS_MAX)
-}
-
-fn jump_of<'a>(state: &'a State, node: &Name) -> Option<&'a Name> {
-    state.ssh_profile(state.node(node)?.ssh_profile.as_ref()?)?.jump.as_ref()
-}
-
-fn is_of_ssh(kind: FailureKind) -> bool {
-    matches!(kind, FailureKind::Unreachable | FailureKind::HostKey | FailureKind::Authentication)
-}
-
-/// Why SSH to a host fails, if it does.
-pub(super) fn ssh_fault(state: &State, node: &Name) -> Option<FailureKind> {
-    let (kind, _) = failed_over_ssh(state, node).next()?.failure.as_ref()?;
-    Some(*kind)
-}
-
-/// The checks of a host that have failed because SSH has.
-fn failed_over_ssh<'a>(state: &'a State, node: &Name) -> impl Iterator<Item = &'a CheckStatus> + use<'a> {
-    state.troubled_checks_after(Some(node), None).filter_map(move |((host, counter), status)| {
-        let (kind, _) = status.failure.as_ref()?;
-        (is_of_ssh(*kind) && state.is_measured(host, counter)).then_some(&**status)
-    })
+    failing_jumps(state, node, state.reachability(node).failed_hop).into_iter().chain([node])
 }
 
 /// Returns the status of a check's last reading. Returns `None` if the reading had no problem.
@@ -176,7 +133,7 @@ pub(super) fn recent_pass(state: &State, node: &Name, counter: &Name) -> Option<
 pub(super) fn ssh_worked_at(state: &State, node: &Name) -> Option<Timestamp> {
     let failed = state
         .troubled_checks_after(Some(node), None)
-        .filter(|(_, status)| status.failure.as_ref().is_some_and(|(kind, _)| is_of_ssh(*kind)));
+        .filter(|(_, status)| status.failure.as_ref().is_some_and(|(kind, _)| kind.is_of_ssh()));
     failed.take(COMPARED_MAX).filter_map(|((_, counter), _)| worked_at(state, node, counter)).max()
 }
 

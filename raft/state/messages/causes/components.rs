@@ -199,7 +199,7 @@ pub(super) fn needed(state: &State, role: Role, alert: &Alert, failure: Option<&
     if let Some((node, failure)) = alert.node.as_ref().zip(failure) {
         let needs_host = matches!(failure, Failure::Check(counter) if may_need_host(state, node, counter));
         if needs_host || *failure == Failure::Host {
-            let blocking = checks::blocking_jump(state, node);
+            let blocking = state.reachability(node).failed_hop;
             found.extend(
                 checks::failing_jumps(state, node, blocking).into_iter().cloned().map(Component::Host),
             );

@@ -43,6 +43,7 @@ fn read(driver: &mut Driver, failure: Option<FailureKind>) {
         failure: failure.map(|kind| (kind, "no".to_string())),
         failures: u32::from(failure.is_some()),
         output: None,
+        facts: Default::default(),
     };
     driver.apply(Command::Checks(CheckBatch { node, epoch, reports: vec![report] })).unwrap();
 }

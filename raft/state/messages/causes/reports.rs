@@ -141,7 +141,7 @@ impl<'a> Reports<'a> {
             && report.failure.is_some()
             && report.uninhibited_row(self.state).is_some_and(|row| row.reported != alerts::Phase::Ok)
         {
-            reported.extend(checks::blocking_jump(self.state, node).cloned().map(Component::Path));
+            reported.extend(self.state.reachability(node).failed_hop.cloned().map(Component::Path));
         }
         for component in reported {
             let indexes = self.by_component.entry(component).or_default();
@@ -252,7 +252,7 @@ impl Report<'_> {
             Some(Failure::Check(counter)) if checks::status(state, host, counter).is_some() => {
                 checks::fails_with_host(state, host, counter)
             }
-            _ => checks::ssh_fault(state, host).is_some(),
+            _ => state.reachability(host).ssh_fault.is_some(),
         };
         // If the effect's check has worked since this alert began, this alert is about an older fault.
         let worked = match &effect.failure {
@@ -349,7 +349,7 @@ pub(in crate::messages) fn hosts_reported_by<'a>(state: &'a State, incident: &'a
         failure => failure == Some(Failure::Host),
     };
     if is_of_host {
-        [node].into_iter().chain(checks::blocking_jump(state, node)).collect()
+        [node].into_iter().chain(state.reachability(node).failed_hop).collect()
     } else {
         Vec::new()
     }

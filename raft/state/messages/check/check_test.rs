@@ -66,6 +66,7 @@ fn read(driver: &mut Driver, host: &str, failure: Option<FailureKind>) {
         failure: failure.map(|kind| (kind, "no".to_string())),
         failures: u32::from(failure.is_some()),
         output: None,
+        facts: Default::default(),
     };
     driver.apply(Command::Checks(CheckBatch { node: name(host), epoch, reports: vec![report] })).unwrap();
 }

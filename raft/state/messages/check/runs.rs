@@ -82,7 +82,7 @@ impl Check<'_> {
         if incidents.iter().any(|incident| causes::is_sent_to(state, incident, receiver)) {
             return SendDecision::Drop;
         }
-        let is_pending = incidents.is_empty() && state.has_unreachable_check(host);
+        let is_pending = incidents.is_empty() && state.reachability(host).ssh_fault.is_some();
         if is_pending && state.clock().wall.since(failed) < HOLD_MAX {
             SendDecision::Wait
         } else {

@@ -52,7 +52,7 @@ impl State {
         let must_wait = || {
             self.cordon(node).is_some()
                 || self.turn_of(node).is_some()
-                || self.has_rotation() && self.is_silent(node)
+                || self.has_rotation() && self.reachability(node).is_silent()
                 || backlog.is_some_and(|it| it.not_before > self.globals.clock.elapsed)
                 || backlog.is_some() && must_leave_first(self, cluster, node)
         };

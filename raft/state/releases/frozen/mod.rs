@@ -24,13 +24,16 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 }
 
 /// The releases of two jobs may overlap. Only a rollback uses the recorded inputs, and it cancels only the releases of its own job.
-/// A host that nothing logs in to counts as dead if it fails the health check.
+/// A host that nothing logs in to counts as dead if it fails the health check. No job waits for a catch-up. A new machine
+/// waits for a release even if no host serves.
 const BEFORE_SAFE_RELEASES: Rules = Rules {
     shares_queue: |_, job| job.queues_by_cluster,
     overlapping_run,
     keeps_inputs: |_, release| release.is_restored,
     is_project_recorded: |_, version, commits| version.commit.is_none() || commits > 1,
     is_undone_too: |_, _, _| false,
+    note_drain: |_, _| (),
+    release_at_work: super::waiting::first_at_work,
     is_failure_tolerated: |_, _, _| false,
     widen_as_job: |_, _, _| (),
     is_unreachable: is_silent_or_unhealthy,
@@ -40,13 +43,13 @@ const BEFORE_SAFE_RELEASES: Rules = Rules {
 
 /// Whether a release leaves a host out because it seems dead.
 fn is_silent_or_unhealthy(state: &State, run: &Run, cluster: &Name, host: &Name) -> bool {
-    if state.is_silent(host) {
+    if state.reachability(host).is_silent() {
         return tolerance::is_silent_alone(state, cluster, host);
     }
     // Without a login, a failed health check is the only sign that a host has died.
     state.is_unhealthy(host)
         && state.last_login(host).is_none()
-        && !state.application_answers(host)
+        && !state.reachability(host).application_answers
         && !may_cause_or_fix_failure(state, run, host)
         && state
             .nodes_of(cluster)
@@ -142,7 +145,7 @@ fn is_unreachable(state: &State, cluster: &Name, node: &Name) -> bool {
     if !state.has_rotation() {
         return false;
     }
-    if state.is_silent(node) {
+    if state.reachability(node).is_silent() {
         return tolerance::is_silent_alone(state, cluster, node);
     }
     state.is_unhealthy(node)

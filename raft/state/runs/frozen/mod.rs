@@ -28,7 +28,7 @@ const BEFORE_STRICT_ACTIONS: Rules = Rules {
     escaping_step: |_, _, _| None,
     approval_without_hosts: |_, _| None,
     batch_to_drain: |state, waiting, size, is_canary| {
-        super::rollouts::last_host::batch_to_drain(state, waiting, size, is_canary, |_, _| false)
+        super::rollouts::last_host::batch_to_drain(state, waiting, size, is_canary, |_, _| Default::default())
     },
     repairs: |_, step| step.when.is_after_trouble(),
     unrepaired: |_| HostState::Unverified,

@@ -153,6 +153,13 @@ impl State {
         if !self.drains(run) {
             return None;
         }
+        // A release stops further catch-ups and waits only for one that runs, and a rollback must not wait.
+        if self.cluster_released_by(run).is_none()
+            && run.rollout.as_ref()?.stop.is_none()
+            && let Some(host) = self.drained_for_catch_up(batch.first()?)
+        {
+            return Some(StepWait::HostCatchingUp(host.clone()));
+        }
         let (other, node) = versioned::conflict_before_batch(self, run, batch)?;
         Some(StepWait::OtherDrain(other, node))
     }

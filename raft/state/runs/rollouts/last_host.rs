@@ -4,7 +4,7 @@
 use rscaler_command::Attachment;
 use rscaler_model::health::Verdict;
 use rscaler_model::holds::{NotBack, StepWait};
-use rscaler_model::{Name, Run, RunStep};
+use rscaler_model::{Name, Run, RunStep, Timestamp};
 
 use crate::State;
 use crate::balancing::balancers::{has_failing_balancer, waits_only_for_failing};
@@ -18,15 +18,14 @@ pub(in crate::runs) fn batch_to_drain(
     mut waiting: Vec<Name>,
     size: usize,
     is_canary: bool,
-    is_needed: fn(&State, &Name) -> bool,
+    cost: fn(&State, &Name) -> (bool, Timestamp),
 ) -> Vec<Name> {
     // Hosts that do not serve come first: draining them costs no capacity, and they may serve again afterwards. For a canary batch,
-    // serving hosts come first, because the others would prove nothing. A failing host that the balancers still need can leave only
-    // once another serves.
+    // serving hosts come first, because the others would prove nothing.
     waiting.sort_by_cached_key(|host| {
         let is_serving = is_serving(state, host);
         let is_read = is_serving || !verdict::has_failing_reading(state, host);
-        (is_unreachable(state, host), is_serving != is_canary, is_needed(state, host), is_read)
+        (is_unreachable(state, host), is_serving != is_canary, cost(state, host), is_read)
     });
     let later = waiting.split_off(size.min(waiting.len()));
     let mut batch = waiting;
@@ -43,6 +42,12 @@ pub(in crate::runs) fn batch_to_drain(
     batch
 }
 
+/// Orders hosts by what their drain costs: those without requests, and then those that have failed for longest. A later failure may only
+/// be an overload.
+pub(in crate::runs) fn cost_of_drain(state: &State, host: &Name) -> (bool, Timestamp) {
+    (verdict::is_member(state, host), state.application(host).failing_since.unwrap_or(Timestamp(i64::MAX)))
+}
+
 /// Whether a host is in service, and shows no fault.
 pub fn is_serving(state: &State, host: &Name) -> bool {
     serves(state, host) && !is_rejected(state, host) && verdict::of(state, host) != Verdict::Suspect
@@ -51,7 +56,7 @@ pub fn is_serving(state: &State, host: &Name) -> bool {
 /// Whether a host in service does not answer, or is being stopped by AWS. Such a host is drained last, because its failure may end the
 /// run.
 fn is_unreachable(state: &State, host: &Name) -> bool {
-    let is_silent = verdict::has_failing_reading(state, host) && state.is_silent(host);
+    let is_silent = verdict::has_failing_reading(state, host) && state.reachability(host).is_silent();
     state.is_in_service(host) && (is_silent || *state.attachment(host) == Attachment::Withheld(None))
 }
 

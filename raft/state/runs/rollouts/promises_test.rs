@@ -9,7 +9,7 @@ use rscaler_model::*;
 
 use crate::balancing::service_test::{cordon, hosts, listed, log_in, scrape_exporter};
 use crate::scaling::application_test::{
-    balanced, cluster_of, fail, only, put_command, put_playbook, read, see, start_release, work,
+    balanced, cluster_of, fail, only, put_command, put_playbook, read, read_with, see, start_release, work,
 };
 use crate::scaling::scaling_test::{nodes, open, set_desired};
 use crate::testing::*;
@@ -407,6 +407,42 @@ fn a_late_release_drains_no_host_while_a_job_drains_another() {
     let done = work(&mut driver, "web-1: patch");
     assert_eq!(members(&driver), ["web-2"], "{done:?}");
     assert_eq!(only(&done, "[]"), NOTHING, "{done:?}");
+}
+
+#[test]
+fn a_job_drains_no_host_while_a_late_release_drains_another() {
+    let mut driver = with_late_machine();
+    work(&mut driver, "install");
+    driver.put("own", node("web"));
+    work(&mut driver, "web-2: install");
+    start_patching(&mut driver);
+    assert_eq!(only(&work(&mut driver, "web-2: install"), "patch"), NOTHING);
+    assert_eq!(driver.state.hosts_in_batches_of(&name("web")).count(), 0);
+    assert_eq!(only(&finish(&mut driver), "patch").len(), 3);
+}
+
+#[test]
+fn a_job_drains_a_failing_host_at_once_and_one_that_may_be_working_only_while_another_serves() {
+    let mut driver = released(DRAINED);
+    let unread = |driver: &mut Driver| read_with(driver, Purpose::Unhealthy, &[], |_, _| DataStatus::Silent);
+    unread(&mut driver);
+    start_patching(&mut driver);
+    unread(&mut driver);
+    assert_eq!(only(&work(&mut driver, "nothing"), "patch"), NOTHING);
+    assert_eq!(members(&driver), ["a", "b", "c"]);
+
+    read(&mut driver, Purpose::Unhealthy, &[("a", 0.0), ("b", 0.0), ("c", 0.0)]);
+    assert_eq!(only(&work(&mut driver, "nothing"), "patch"), ["a: patch"]);
+}
+
+#[test]
+fn a_new_machine_does_not_wait_for_a_release_whose_batch_has_left_no_host_serving() {
+    let mut driver = cluster_of(1, balanced);
+    edit_release(&mut driver, |job| job.pace = Some(DRAINED));
+    start_release(&mut driver, "2");
+    set_desired(&mut driver, 2);
+    work(&mut driver, "install");
+    assert_eq!(members(&driver), ["web-2"]);
 }
 
 #[test]

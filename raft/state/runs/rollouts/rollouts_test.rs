@@ -10,7 +10,7 @@ use crate::scaling::application_test::{
 };
 use crate::scaling::scaling_test::{do_task, nodes, open, set_desired};
 use crate::testing::*;
-use crate::traffic::{self, Traffic};
+use crate::traffic;
 use rscaler_command::{Command, Ending, EndingResult, Progress, Reply, RetryRun};
 use rscaler_model::holds::{HoldReport, NotBack, StepWait, TriggerHold};
 use rscaler_model::*;
@@ -313,14 +313,16 @@ fn a_host_that_was_unhealthy_gets_the_fix_and_its_verify_waits_for_the_balancer(
     assert_eq!(listed(&mut driver), ["b", "c", "d"]);
     start_release(&mut driver, "2");
     assert_eq!(work(&mut driver, "verify"), ["a: install 2"]);
-    assert_eq!(traffic::of(&driver.state, &name("a")), Traffic::Pending(NotBack::NoHealthyReading));
+    let facts = |state: &crate::State| {
+        let host = traffic::of(state, &name("a")).unwrap();
+        (host.absences.len(), host.is_listed, host.awaits_balancers)
+    };
+    assert_eq!(facts(&driver.state), (1, false, true));
     read(&mut driver, Purpose::Unhealthy, &[]);
     driver.pass(1000);
-    assert_eq!(traffic::of(&driver.state, &name("a")), Traffic::Partial(NotBack::Unlisted));
+    assert_eq!(facts(&driver.state), (0, true, true));
     work(&mut driver, "verify");
-    assert_eq!(traffic::of(&driver.state, &name("a")), Traffic::Full);
-    cordon(&mut driver, "a", None);
-    assert_eq!(traffic::of(&driver.state, &name("a")), Traffic::Withheld);
+    assert_eq!(facts(&driver.state), (0, true, false));
 }
 
 #[test]

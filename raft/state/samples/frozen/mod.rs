@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use super::EXPIRE_INTERVAL;
 use super::versioned::{Rules, TODAY};
+use crate::State;
 use rscaler_decide::watch::Watch;
-use rscaler_model::{CounterSource, level};
+use rscaler_model::{CheckStatus, CounterSource, Name, level};
 
 pub(super) fn rules(level: u16) -> &'static Rules {
     match level {
@@ -15,8 +16,28 @@ pub(super) fn rules(level: u16) -> &'static Rules {
         level::ROLLUPS..level::INCIDENTS => &BEFORE_INCIDENTS,
         level::INCIDENTS..level::OLDEST_SAMPLE => &BEFORE_OLDEST_SAMPLE,
         level::OLDEST_SAMPLE..level::ONE_CHECK => &BEFORE_ONE_CHECK,
+        level::ONE_CHECK..level::READING_FACTS => &BEFORE_READING_FACTS,
         _ => &TODAY,
     }
+}
+
+/// A reading names the hop that has failed only in its error.
+const BEFORE_READING_FACTS: Rules = Rules { failed_hop: hop_in_error, ..TODAY };
+
+/// Each SSH error begins with the `host:port` of the failed hop. Returns `None` if two hops share that address.
+fn hop_in_error<'a>(state: &'a State, host: &Name, check: &CheckStatus) -> Option<&'a Name> {
+    state.jumps(host).next()?;
+    let (_, error) = check.failure.as_ref()?;
+    let (address, _) = error.split_once(": ")?;
+    let (hostname, port) = address.rsplit_once(':')?;
+    let failed = (hostname.trim_matches(['[', ']']).to_string(), port.parse::<u16>().ok()?);
+    let path = state.host_path(host)?;
+    let mut matching = path.0.iter().rev().enumerate().filter(|(_, hop)| **hop == failed);
+    let (distance, _) = matching.next()?;
+    if matching.next().is_some() {
+        return None;
+    }
+    state.jumps(host).nth(distance.checked_sub(1)?)
 }
 
 /// The state does not store when an outage of SSH began, which marker has ended a series, or when samples were deleted.
@@ -24,7 +45,7 @@ const BEFORE_ONE_CHECK: Rules = Rules {
     note_check: |_, _, _, _, _| {},
     record_marker: |_, _, _| {},
     record_deletion: |_, _| {},
-    ..TODAY
+    ..BEFORE_READING_FACTS
 };
 
 /// A longer retention never reaches into the past.

@@ -41,7 +41,8 @@ impl State {
         let in_service = (size.serving + size.replaced) as usize;
         let mut left = (in_service / 4).max(1).saturating_sub(marked);
         // If none of several nodes answers, it is probably the control plane that is cut off.
-        let is_blind = in_service > 1 && !self.nodes_of(cluster).any(|node| self.is_reached(node));
+        let is_blind =
+            in_service > 1 && !self.nodes_of(cluster).any(|node| self.reachability(node).is_reached());
         let is_all_unhealthy = self.is_all_unhealthy(cluster);
         let mut kept = Vec::new();
         for (node, machine) in machines {

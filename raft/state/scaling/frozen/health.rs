@@ -36,8 +36,9 @@ impl State {
         let unhealthy_for = self.service_of(cluster).unhealthy_for();
         let acts = self.acts_on_health(cluster);
         // If none answers, it is probably the control plane that is cut off.
-        let has_witness =
-            nodes.iter().any(|(node, _)| self.last_login(node).is_some() && !self.is_silent(node));
+        let has_witness = nodes
+            .iter()
+            .any(|(node, _)| self.last_login(node).is_some() && !self.reachability(node).is_silent());
         for (node, health) in nodes {
             // A new machine may fail while it warms up.
             if self.machine(&node).is_none_or(|machine| now.since(machine.since) >= warm_up) {

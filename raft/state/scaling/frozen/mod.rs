@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::versioned::{Rules, TODAY};
-use crate::State;
 use crate::balancing::frozen::has_fault;
+use crate::{Missing, State, why_missing};
 use rscaler_model::{Choose, Machine, MachineStage, Name, RemovePart, ScalingPolicy, Timestamp, level};
 
 /// The most runs that one look at a cluster begins.
@@ -24,9 +24,31 @@ pub(super) fn rules(level: u16) -> &'static Rules {
         &early::BEFORE_ROTATION
     } else if level < level::PLANS {
         &BEFORE_PLANS
+    } else if level < level::KEPT_MACHINES {
+        &BEFORE_KEPT_MACHINES
     } else {
         &TODAY
     }
+}
+
+/// Scaling deletes a machine whoever has launched it, and whatever became of its removal steps. A `null` counts as a missing key.
+const BEFORE_KEPT_MACHINES: Rules = Rules {
+    lacks_value: |state, id, has_value| !has_value && why_missing(state, id) == Missing::NoReading,
+    is_by_person: |_, _| false,
+    must_keep: |_, _, _, _| false,
+    hosts_for,
+    ..TODAY
+};
+
+/// A profile check prefers hosts whose SSH keys are not recorded yet.
+fn hosts_for<'a>(state: &State, free: Vec<&'a String>, node: &Name) -> Vec<&'a String> {
+    let known = state
+        .machine(node)
+        .filter(|machine| state.is_check(machine))
+        .and_then(|machine| state.scaling.pool_keys.get(super::pools::profile_of(machine)?));
+    let unknown: Vec<_> =
+        free.iter().copied().filter(|host| known.is_some_and(|keys| !keys.contains_key(*host))).collect();
+    if unknown.is_empty() { free } else { unknown }
 }
 
 /// `apply` decides about health, launches and removals. Shrinking and renewal each judge a host in their own way.
@@ -43,7 +65,7 @@ const BEFORE_PLANS: Rules = Rules {
     size_before_removal: |state, cluster, _| state.size_of(cluster).serving,
     size_without_hold: |_, _| None,
     measured_since: |_, _, _| None,
-    ..TODAY
+    ..BEFORE_KEPT_MACHINES
 };
 
 impl State {

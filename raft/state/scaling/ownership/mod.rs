@@ -221,6 +221,7 @@ impl State {
                 waiting: None,
                 unhealthy: false,
                 never_served: false,
+                is_kept: false,
                 ..MachineFacts::clone(facts)
             };
             self.store_facts(node, Arc::new(facts));

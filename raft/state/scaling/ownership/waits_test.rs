@@ -12,7 +12,7 @@ use crate::balancing::service_test::{cordon, log_in};
 use crate::scaling::application_test::{
     balanced, cluster_of, only, put_command, put_policy, read, read_with, use_pool, work,
 };
-use crate::scaling::scaling_test::set_desired;
+use crate::scaling::scaling_test::{check, set_desired};
 use crate::testing::*;
 
 fn answer(driver: &mut Driver, comparison: Comparison) {
@@ -76,6 +76,10 @@ fn a_found_machine_serves_if_only_the_login_fails_but_not_if_its_application_doe
     for is_login in [true, false] {
         let mut driver = reclaimed();
         driver.apply(Command::Resume).unwrap();
+        work(&mut driver, "balance");
+        log_in(&mut driver, "web-2", "load1", true);
+        let failure = if is_login { FailureKind::Authentication } else { FailureKind::Exit };
+        check(&mut driver, "web-2", Some(failure));
         for _ in 0..35 {
             read_with(&mut driver, Purpose::Unhealthy, &[], |host, now| match host {
                 "web-2" if is_login => DataStatus::Silent,

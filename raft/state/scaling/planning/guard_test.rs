@@ -96,12 +96,31 @@ fn a_silent_host_returns_when_most_others_fail_but_not_one_that_was_failing() {
 }
 
 #[test]
-fn failing_hosts_return_if_no_listed_host_has_a_reading() {
+fn a_broken_host_is_listed_only_while_no_other_may_be_working() {
     let mut driver = hosts(&["a", "b"]);
     fail_for(&mut driver, 25, &["a"]);
     assert_eq!(members(&driver), ["b"]);
     evaluate_without(&mut driver, &["b"], &["a"]);
-    assert_eq!(members(&driver), ["a", "b"]);
+    assert_eq!(members(&driver), ["b"], "it has no reading");
+    fail_for(&mut driver, 25, &["a", "b"]);
+    assert_eq!(members(&driver), ["b"], "it may be overloaded");
+
+    cordon(&mut driver, "b", None);
+    fail_for(&mut driver, 25, &["a", "b"]);
+    assert_eq!(members(&driver), ["a"]);
+    driver.apply(Command::Uncordon(name("b"))).unwrap();
+    evaluate(&mut driver, &["a"]);
+    assert_eq!(members(&driver), ["b"]);
+}
+
+#[test]
+fn hosts_that_fail_because_they_answer_nothing_get_no_trial() {
+    let mut driver = hosts(&FIVE);
+    for host in FIVE {
+        log_in(&mut driver, host, "login", host == "e");
+    }
+    (0..60).for_each(|_| evaluate_without(&mut driver, &FIVE[..4], &FIVE[..4]));
+    assert_eq!(listed(&mut driver), FIVE);
 }
 
 #[test]

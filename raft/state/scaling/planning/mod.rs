@@ -11,7 +11,7 @@ mod promises_test;
 mod rows;
 mod store;
 
-pub use crate::balancing::verdict::is_kept;
+pub use crate::balancing::verdict::{awaits_proof, is_kept};
 pub use crate::runs::rollouts::last_host::is_serving;
 pub use observe::{is_planned, observe, planned_clusters};
 pub(crate) use premise::fingerprint;

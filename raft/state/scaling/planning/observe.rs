@@ -8,13 +8,13 @@ use rscaler_decide::observed::{Cluster, FullPool, HealthCheck, Host, Orders, Pol
 use rscaler_decide::scale;
 use rscaler_decide::shrinking::Candidates;
 use rscaler_model::health::Verdict;
-use rscaler_model::{Cause, Kind, Name, Node, Purpose, Supply};
+use rscaler_model::{Cause, Kind, Machine, Name, Node, Object, Purpose, Supply};
 
 use super::premise::fingerprint_of;
 use super::rows::{self, HostRows};
-use crate::State;
 use crate::balancing::{balancers, verdict};
 use crate::scaling::{ownership, places, shrinking, versioned};
+use crate::{Login, State};
 
 /// Returns the clusters that the planner manages.
 pub fn planned_clusters(state: &State) -> Vec<Name> {
@@ -75,7 +75,7 @@ fn host(state: &State, cluster: &Name, rows: &HostRows<'_>, is_member: bool) -> 
         is_still_listed: !is_member && state.is_listed(cluster, name),
         is_attached: false,
         orders: Orders {
-            is_protected: machine.is_some() && object.is_some_and(|object| places::has_protection(object)),
+            is_protected: machine.is_some_and(|machine| is_protected(machine, object)),
             is_cordoned: state.cordon(name).is_some(),
             is_in_batch: row.turn.is_some(),
             is_worked_on: row.turn.is_some_and(|turn| turn.is_drained)
@@ -96,6 +96,12 @@ fn host(state: &State, cluster: &Name, rows: &HostRows<'_>, is_member: bool) -> 
     host
 }
 
+/// A person's machine is protected, until a person or its provider asks for its replacement.
+fn is_protected(machine: &Machine, host: Option<&Arc<Object>>) -> bool {
+    machine.is_launched_by_person() && machine.replace.is_none()
+        || host.is_some_and(|host| places::has_protection(host))
+}
+
 fn readings_of(state: &State, cluster: &Name, host: &Host, all: Option<&PolicyReadings>) -> Readings {
     let name = &host.name;
     let mut readings = Readings::default();
@@ -104,9 +110,14 @@ fn readings_of(state: &State, cluster: &Name, host: &Host, all: Option<&PolicyRe
     {
         readings.is_named = results.contains_key(&Some(name.clone()));
         readings.data_status = all.data_status(Purpose::Unhealthy, Some(name));
+        readings.lacks_series = all.without_series.contains(name);
     }
-    readings.is_silent = verdict::has_failing_reading(state, name) && state.is_silent(name);
-    readings.application_answers = readings.is_silent && state.application_answers(name);
+    // The index of failing readings spares a look at all checks of a healthy host.
+    if verdict::has_failing_reading(state, name) {
+        let reachability = state.reachability(name);
+        (readings.is_silent, readings.is_gone) = (reachability.is_silent(), reachability.is_gone());
+        readings.refuses_login = reachability.login == Login::Refused;
+    }
     if let Some(machine) = host.machine.as_ref().filter(|machine| machine.unreachable.is_some()) {
         readings.is_outage_confirmed = crate::opinions::is_outage_confirmed(state, name, machine);
     }
@@ -119,7 +130,7 @@ fn add_witnesses(state: &State, hosts: &mut [Host]) {
     let has_silent = hosts.iter().any(|host| host.readings.is_silent);
     if has_silent || hosts.iter().flat_map(|host| &host.machine).any(|machine| machine.is_failing()) {
         for host in hosts {
-            host.readings.is_reached = state.is_reached(&host.name);
+            host.readings.is_reached = state.reachability(&host.name).is_reached();
         }
     }
 }

@@ -1,12 +1,14 @@
 //! What the manual promises that scaling and health checks never do. `tests/promises/safety.txt` names these tests.
 #![allow(clippy::unwrap_used)]
 
+use std::sync::Arc;
+
 use rscaler_command::{Change, Command, Expect, RenewalChange};
 use rscaler_model::balancers::PHASE_PARAMETER;
 use rscaler_model::testing::ec2_profile_with_options;
 use rscaler_model::*;
 
-use crate::balancing::service_test::{cordon, hosts, listed};
+use crate::balancing::service_test::{cordon, hosts, listed, log_in};
 use crate::scaling::application_test::{
     balanced, cluster_of, fail, only, put_command, put_policy, read, start_release, work,
 };
@@ -70,6 +72,69 @@ fn a_host_that_a_person_has_added_is_never_removed() {
     keep_failing(&mut driver, &[]);
     assert_eq!(nodes(&driver), ["own"]);
     assert!(run_by_hand(&mut driver, "drop").is_err());
+}
+
+#[test]
+fn a_machine_that_a_person_has_launched_outlasts_shrinking_a_failed_health_check_and_a_renewal() {
+    let mut driver = healthy_machines(1);
+    run_by_hand(&mut driver, "add").unwrap();
+    let mut done = keep_failing(&mut driver, &[]);
+    done.extend(keep_failing(&mut driver, &["web-2"]));
+    let renew = Command::Renew { cluster: name("web"), change: RenewalChange::Start { batch: 1 } };
+    driver.apply(renew).unwrap();
+    done.extend(keep_failing(&mut driver, &[]));
+    set_desired(&mut driver, 0);
+    done.extend(keep_failing(&mut driver, &[]));
+    assert_eq!(only(&done, "web-2: delete"), NOTHING);
+    assert_eq!(nodes(&driver), ["web-2"]);
+
+    run_by_hand(&mut driver, "drop").unwrap();
+    work(&mut driver, "nothing");
+    assert_eq!(nodes(&driver), NOTHING);
+}
+
+/// Shrinks a cluster of two machines, and fails the step `save` of the removal of `web-1`.
+fn fail_removal_step(answers: bool) -> Driver {
+    let mut driver = cluster_of(2, balanced);
+    put_command(&mut driver, "save", None);
+    let mut removal =
+        driver.state.spec(Kind::Action, &name("drop")).unwrap().get::<Action>().unwrap().clone();
+    if let ActionKind::RemoveNode(removal) = &mut removal.kind {
+        removal.steps = vec![name("save").into()];
+    }
+    driver.put("drop", Spec::Action(Arc::new(removal)));
+    put_policy(&mut driver, |policy| {
+        balanced(policy);
+        (policy.max, policy.remove, policy.replace_unreachable) = (2, Some(name("drop")), None);
+    });
+    set_desired(&mut driver, 1);
+    work(&mut driver, "save");
+    log_in(&mut driver, "web-1", "login", answers);
+    fail(&mut driver, "save");
+    driver
+}
+
+#[test]
+fn a_machine_whose_removal_step_fails_is_kept_until_a_person_has_it_deleted() {
+    let mut driver = fail_removal_step(true);
+    set_desired(&mut driver, 2);
+    let mut done = Vec::new();
+    for _ in 0..10 {
+        done.extend(work(&mut driver, "nothing"));
+        driver.pass(120_000);
+    }
+    assert_eq!(only(&done, "web-1:"), NOTHING);
+    assert_eq!(members(&driver), ["web-2", "web-3"], "it does not block growth");
+
+    driver.apply(Command::ReplaceNode(name("web-1"))).unwrap();
+    assert_eq!(only(&work(&mut driver, "nothing"), "web-1:"), ["web-1: delete the node and its machine"]);
+}
+
+#[test]
+fn a_machine_that_does_not_answer_is_deleted_although_its_removal_step_fails() {
+    let mut driver = fail_removal_step(false);
+    work(&mut driver, "nothing");
+    assert_eq!(nodes(&driver), ["web-2"]);
 }
 
 #[test]

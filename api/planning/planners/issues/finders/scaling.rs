@@ -99,6 +99,8 @@ pub struct Machine {
     pub has_instance: bool,
     /// The failed attempts in this stage.
     pub failures: u32,
+    /// Whether it stays because a step of its removal has failed.
+    pub is_kept: bool,
     pub is_failing: bool,
     pub is_unreachable: bool,
     pub is_set_up: bool,
@@ -159,6 +161,7 @@ pub fn find(cluster: &Cluster) -> Vec<Issue> {
     let mut causes = Vec::from_iter(
         Hosts::of(failing.map(|machine| &machine.host)).map(|hosts| Cause::MachinesFail { hosts }),
     );
+    causes.extend(kept_machines(cluster));
     causes.extend(of_expressions(&cluster.service));
     causes.extend(rule_without_data(cluster));
     causes.extend(of_balancers_and_provider(cluster));
@@ -192,7 +195,7 @@ fn trigger_of(cluster: &Cluster, cause: &Cause) -> Option<BuiltIn> {
         });
     };
     let has_effect = match (cause, default_trigger) {
-        (Cause::Stranded { .. }, _) | (_, BuiltIn::ReleasesDiffer) => true,
+        (Cause::Stranded { .. } | Cause::MachineKept { .. }, _) | (_, BuiltIn::ReleasesDiffer) => true,
         (_, BuiltIn::OutOfService) => !policy.is_dry_run || cluster.service.is_own,
         // A schedule may empty a cluster each night, and then no host has data.
         (Cause::RuleWithoutData { .. }, _) => !policy.is_dry_run && policy.has_hosts,
@@ -250,6 +253,12 @@ fn explains_absence(cause: &Cause, absent: &Hosts) -> bool {
         Cause::AllUnhealthy => true,
         _ => false,
     }
+}
+
+fn kept_machines(cluster: &Cluster) -> Option<Cause> {
+    let kept = cluster.machines.iter().filter(|machine| machine.is_kept);
+    let (why, _) = kept.clone().next()?.wait.clone()?;
+    Some(Cause::MachineKept { hosts: Hosts::of(kept.map(|machine| &machine.host))?, why })
 }
 
 fn of_expressions(service: &Service) -> Vec<Cause> {
@@ -364,6 +373,7 @@ fn overdue_wait(machine: &Machine) -> Option<Cause> {
     let host = machine.host.clone();
     match machine.stage {
         MachineStage::InService => None,
+        MachineStage::Leaving if machine.is_kept => None,
         MachineStage::Leaving if machine.failures > 0 => Some(Cause::DeletionFails { host, why }),
         MachineStage::Leaving => {
             // Use the machine's age, because `waited` starts again with each new reason, such as one failed evaluation.

@@ -73,7 +73,9 @@ impl Readings<'_> {
         write_target(&mut [("instance", host), ("job", self.counter)], &mut target);
         let key =
             KeyRef { counter: self.counter, node: host, target_labels: Some(&target), own_labels: Some(set) };
-        store.id(key).is_some_and(|id| store.live_at(id).is_some() || self.state.has_unreachable_check(name))
+        store.id(key).is_some_and(|id| {
+            store.live_at(id).is_some() || self.state.reachability(name).ssh_fault.is_some()
+        })
     }
 }
 

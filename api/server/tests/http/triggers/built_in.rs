@@ -203,7 +203,14 @@ async fn a_host_is_unreachable(fixture: &Fixture) {
     let node = name("web01");
     let epoch = fixture.handle.read(|state| state.assignment(&node).unwrap().epoch);
     let failure = Some((FailureKind::Unreachable, "connection refused".to_string()));
-    let report = CheckReport { counter: name("load"), at: now(fixture), failure, failures: 1, output: None };
+    let report = CheckReport {
+        counter: name("load"),
+        at: now(fixture),
+        failure,
+        failures: 1,
+        output: None,
+        facts: Default::default(),
+    };
     submit(fixture, Command::Checks(CheckBatch { node, epoch, reports: vec![report] })).await;
 }
 

@@ -1,5 +1,7 @@
 //! The runs with which the control plane removes machines by itself, and repeats removals that have failed.
 
+pub(super) mod kept;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,12 +25,9 @@ const REMOVALS_MAX: usize = 100;
 const REMEMBERED_MAX: usize = 500;
 
 impl State {
-    /// Whether this host was deleted together with its machine, and has not been added again. An old export may still contain it.
-    pub fn was_removed(&self, name: &Name, node: &Node) -> bool {
-        let is_other = |present: &Node| self.machine(name).is_some() && present.hostname != node.hostname;
-        let mut removed = self.scaling.removed.get(&node.cluster).into_iter().flat_map(|all| all.iter());
-        self.node(name).is_none_or(is_other)
-            && removed.any(|(old, hostname)| old == name && *hostname == node.hostname)
+    /// The names and addresses of the last hosts of a cluster that were deleted together with their machines.
+    pub fn removed_hosts(&self, cluster: &Name) -> impl Iterator<Item = &(Name, String)> {
+        self.scaling.removed.get(cluster).into_iter().flat_map(|all| all.iter())
     }
 
     pub(super) fn remember_removal(&mut self, name: &Name) {
@@ -89,8 +88,15 @@ impl State {
             machine.not_before = now + backoff::pause(machine.failures, REMOVAL_PAUSE, REMOVAL_PAUSE_MAX);
         });
         let unfinished = self.unreached_steps(run, node);
-        self.change_facts(node, |facts| facts.unfinished = unfinished);
-        self.set_waiting(node, Some(&format!("its removal failed and will be repeated: {reason}")));
+        let is_kept = unfinished.is_none()
+            && self.run(run).is_some_and(|run| super::versioned::must_keep(self, run, run.steps.len(), node));
+        self.change_facts(node, |facts| (facts.unfinished, facts.is_kept) = (unfinished, is_kept));
+        let outcome = if is_kept {
+            "it is kept, because a step of its removal failed"
+        } else {
+            "its removal failed and will be repeated"
+        };
+        self.set_waiting(node, Some(&format!("{outcome}: {reason}")));
     }
 
     /// Returns the `remove-node` action of a run and its arguments, if the action has steps that the run did not reach.
@@ -134,6 +140,9 @@ impl State {
     /// because they may save data from its disks.
     fn repeat_removal(&mut self, node: &Name) -> Option<RunId> {
         const WHY: &str = "its removal is not finished";
+        if self.machine(node)?.is_kept() {
+            return None;
+        }
         if self.is_spared(node) {
             self.set_waiting(
                 node,
@@ -213,7 +222,7 @@ fn has_steps_to_come(action: &Action) -> bool {
 }
 
 /// The action with which the control plane removes machines by itself.
-pub(super) fn removal(part: RemovePart, source: Option<MachineSource>) -> Action {
+pub fn removal(part: RemovePart, source: Option<MachineSource>) -> Action {
     Action {
         kind: ActionKind::RemoveNode(RemoveNodeAction {
             choose: Choose::Oldest,
