@@ -86,7 +86,7 @@ it("refuses a share that is meant as a percentage, and limits that cross", () =>
     target: "This field is required.",
     max: "It must be at least 5.",
   });
-  expect(poolWarning(form({ max: 9 }), EXISTING)).toBe("The pool has 2 hosts, so web can't grow beyond 4.");
+  expect(poolWarning(form({ max: 9 }), EXISTING)).toBe("The pool has 2 free hosts, so web can't grow beyond 4.");
   expect(poolWarning(form({ max: 9, source: "ec2-profile/aws" }), EXISTING)).toBeNull();
 });
 

@@ -58,13 +58,15 @@ export function addressesIn(text: string): string[] {
   return [...new Set(text.split(/[\s,;]+/).filter(Boolean))];
 }
 
-/** How many machines the source has; `null` if it makes them on demand. */
+/** How many free machines the source has; `null` if it makes them on demand. */
 function poolSize(
   { source, pool }: Pick<ScalingForm, "source" | "pool">,
-  { machineProfiles }: Existing,
+  { machineProfiles, nodes }: Existing,
 ): number | null {
   const stored = machineProfiles.find(({ name }) => source === `machine-profile/${name}`)?.pool;
-  return (source === NEW_POOL ? addressesIn(pool) : stored)?.length || null;
+  const addresses = (source === NEW_POOL ? addressesIn(pool) : stored) ?? [];
+  const used = new Set(nodes.flatMap(({ hostname, port }) => [hostname, `${hostname}:${port ?? 22}`]));
+  return addresses.length > 0 ? addresses.filter((address) => !used.has(address)).length : null;
 }
 
 export function isPool(form: ScalingForm, existing: Existing): boolean {
@@ -169,7 +171,7 @@ export function poolWarning(form: ScalingForm, existing: Existing): string | nul
   const size = poolSize(form, existing);
   const most = hostsOf(form.cluster, existing).length + (size ?? 0);
   return size !== null && Number(form.max) > most
-    ? `The pool has ${plural(size, "host")}, so ${form.cluster} can't grow beyond ${most}.`
+    ? `The pool has ${plural(size, "free host")}, so ${form.cluster} can't grow beyond ${most}.`
     : null;
 }
 

@@ -4,6 +4,7 @@ import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { scaling } from "../../api/scaling";
 import { BuiltIn } from "../../components/dashboard/BuiltIn";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
 import { RangeBar } from "../../components/graph/RangeBar";
@@ -70,6 +71,7 @@ function One({ cluster: { name, description, follow } }: { cluster: Schemas["Clu
       <Head title={name} crumbs={CRUMBS} actions={<Actions name={name} />} />
       <p className="quiet">
         <Hosts cluster={name} />
+        {seesAll && <Listed cluster={name} />}
         {description && ` · ${description}`}
       </p>
       {follow && seesAll && <Following cluster={name} follow={follow} />}
@@ -107,6 +109,20 @@ function Hosts({ cluster }: { cluster: string }) {
       {plural(hosts.length, "host")}
       {trouble && `: ${trouble}`}
     </Link>
+  );
+}
+
+function Listed({ cluster }: { cluster: string }) {
+  const { hosts, actual = 0 } = useQuery(scaling(cluster)).data ?? {};
+  return (
+    hosts && (
+      <>
+        {" · "}
+        <Link className="link" to="?view=scaling">
+          {Math.max(actual, hosts.filter((host) => host.in_balancer).length)} in the load balancer
+        </Link>
+      </>
+    )
   );
 }
 

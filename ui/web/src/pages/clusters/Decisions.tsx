@@ -13,7 +13,9 @@ export function Decisions({ scaling }: { scaling: Scaling }) {
   if (items.length === 0) {
     return <Empty title="The size has not been changed yet." />;
   }
-  const unfilled = typeof failedRun === "number" && items.find(({ from, to, dry_run: isDry }) => to > from && !isDry);
+  const growth = items.find(({ from, to, dry_run: isDry }) => to > from && !isDry);
+  // If the cluster has what that decision ordered, the failed launch was a replacement.
+  const unfilled = typeof failedRun === "number" && growth && scaling.actual < growth.to && growth;
   return (
     <ul className="feed">
       {items.slice(0, showsAll ? items.length : SHOWN_MAX).map(({ at, from, to, reason, inputs, dry_run: isDry }) => (

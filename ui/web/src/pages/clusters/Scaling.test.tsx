@@ -64,3 +64,20 @@ it("says which hosts in service are down", () => {
   ]);
   expect(text).toContain("Counted as in service: a cannot be reached");
 });
+
+it("says which hosts are in which load balancer", () => {
+  const hosts = [
+    { host: "a", health: "failing", in_balancer: false, rule: "failing", detail: "it has failed the health check" },
+    { host: "b", health: "healthy", in_balancer: true, rule: "in-service", detail: "it serves" },
+  ];
+  const clusters = [{ name: "web", balancers: [{ action: "haproxy", target: { node: "lb" } }] }];
+  const text = textOf({ ...SIZE, hosts }, [[objects("cluster"), clusters]]);
+  expect(text).toContain("haproxy on lb");
+  expect(text).toMatch(/a failing no it has failed the health check b healthy yes it serves/);
+});
+
+it("blames a failed launch on a decision only while its hosts are missing", () => {
+  const policies = [[objects("scaling-policy"), [{ name: "web", rules: [] }]]] as Parameters<typeof textOf>[1];
+  expect(textOf({ ...SIZE, failed_run: 7 }, policies)).toMatch(/2 → 3 launch failed/);
+  expect(textOf({ ...SIZE, actual: 3, failed_run: 7 }, policies)).not.toMatch(/2 → 3 launch failed/);
+});

@@ -9,6 +9,7 @@ import { AbsenceLines } from "../../components/hosts/Service";
 import { Empty, Loaded, Section, Words } from "../../components/parts";
 import { isChanging, isGivenUp, saturationText } from "../../lib/fleet/scaling";
 import { SET_UP_SCALING } from "../../lib/navigation/paths";
+import { Balancers } from "./Balancers";
 import { Decisions } from "./Decisions";
 import { Machines } from "./Machines";
 import { Release } from "./Release";
@@ -40,6 +41,7 @@ export function Scaling({ name }: { name: string }) {
                 </p>
               ))}
             {!now.policy && <Release scaling={now} />}
+            {now.hosts && <Balancers scaling={now} />}
             {now.out_of_service && <OutOfService hosts={now.out_of_service} />}
             {policy && <SizeGraph scaling={now} policy={policy} />}
             {changing.length > 0 && <Machines title="Being added or removed" items={changing} />}

@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../api/client";
 import { tasks } from "../../api/queries";
 import { scaling } from "../../api/scaling";
-import { Trouble, Words } from "../../components/parts";
+import { Badge, Trouble, Words } from "../../components/parts";
 import { BASE_PATH } from "../../lib/plane/basePath";
 import { profileOf, type ScalingForm } from "../../lib/scaling/plan";
 import type { CheckState } from "./useCheck";
@@ -15,7 +15,7 @@ export function Check({ form, check, onCheck }: { form: ScalingForm; check: Chec
     profileOf(form.source)?.kind === "ec2-profile"
       ? "Tests the profile and its permissions. It launches nothing."
       : check.isPool
-        ? "Takes a free host, logs in, and gives it back. Unknown host keys are recorded."
+        ? "Logs in to each free address. Unknown host keys are recorded."
         : "Makes one machine, logs in, and deletes it.";
   return (
     <>
@@ -45,21 +45,29 @@ function OfRun({ run, cluster }: { run: Schemas["Run"]; cluster: string }) {
   const { id, state } = run;
   const all = useQuery(tasks({ run: String(id) })).data?.items ?? [];
   const machine = useQuery(scaling(cluster)).data?.machines.find((one) => one.run === id);
-  const failed = all.find((task) => task.finished && task.state !== "succeeded" && task.reason);
+  const logins = all.filter((task) => task.type === "deploy-node").sort((one, other) => one.step - other.step);
   const [tone, title, detail] =
     state === "running"
       ? ["busy", "Checking…", machine?.waiting?.reason]
       : state === "succeeded"
-        ? ["ok", "It works.", "A machine was ready, and the log-in succeeded."]
-        : ["firing", "The check has failed.", (failed ?? run)?.reason];
+        ? ["ok", "It works.", ""]
+        : ["firing", "The check has failed.", run.reason];
   return (
-    <p>
-      <span className={`dot tone-${tone}`} /> <strong>{title}</strong> <Words text={detail ?? ""} />{" "}
-      {/* In this tab, it would end the form. */}
-      <a className="link" href={`${BASE_PATH}/runs/${id}`} target="_blank" rel="noreferrer">
-        Show run {id}
-      </a>
-    </p>
+    <>
+      <p>
+        <span className={`dot tone-${tone}`} /> <strong>{title}</strong> <Words text={detail ?? ""} />{" "}
+        {/* In this tab, it would end the form. */}
+        <a className="link" href={`${BASE_PATH}/runs/${id}`} target="_blank" rel="noreferrer">
+          Show run {id}
+        </a>
+      </p>
+      {logins.map((task) => (
+        <p key={task.id}>
+          <Badge state={task.state} /> {task.summary}
+          <Words text={task.reason ? `: ${task.reason}` : ""} />
+        </p>
+      ))}
+    </>
   );
 }
 
