@@ -377,13 +377,13 @@ async fn a_null_is_no_reading_for_a_health_check_even_of_a_healthy_host() {
     world.add_host("web01", &host).await;
     let file = host.dir().join("metrics");
     std::fs::write(&file, r#"{"errors": 0, "threads": null}"#).unwrap();
-    world.add_counter("app", &format!("cat {}", file.display()), Parse::Metrics).await;
+    world.add_counter("app", &format!("cat {}", file.display()), Parse::Json).await;
     let _stop = collect(&world);
     let status = || {
         let deadline = std::time::Instant::now() + rscaler_inventory::testing::DEADLINE;
         let querier =
             || rscaler_querier::Querier::new(world.handle.clone(), deadline, Arc::default(), |_, _| true);
-        let checks = [(Purpose::Unhealthy, r#"{__name__=~".*errors"} > 0"#)].into_iter();
+        let checks = [(Purpose::Unhealthy, r#"app{instance="errors"} > 0"#)].into_iter();
         rscaler_querier::policy::read(
             &world.handle,
             &name("web"),

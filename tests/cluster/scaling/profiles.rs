@@ -92,7 +92,10 @@ async fn a_pool_follows_a_queue_and_its_hosts_get_the_release_and_reach_the_bala
         ]),
     );
     let (works, printed) = check(&plane);
-    assert!(works && host.read("stopped").as_deref() == Some("127.0.9.1\n"), "{printed}");
+    assert!(
+        works && host.read("stopped").as_deref() == Some("127.0.9.1\n127.0.9.2\n127.0.9.3\n"),
+        "{printed}"
+    );
     plane.cli_ok(&["jobs", "run", "release", "--with", "version=2"]);
 
     let mut fields = policy(20);
